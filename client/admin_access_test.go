@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -31,16 +33,16 @@ func wantFailed(t *testing.T, err error, want map[string]error) {
 }
 
 func TestACLsAreManaged(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Config("super.users", "User:ANONYMOUS"),
+	node := testnode.Start(t, kafkatest.Config("super.users", "User:ANONYMOUS"),
 		kafkatest.Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"))
 	admin := openAdmin(t, with(node))
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	acl := func(kind, name, pattern, operation string) client.ACL {
 		return client.ACL{ResourceType: kind, ResourceName: name, PatternType: pattern, Principal: "User:a", Host: "*", Operation: operation, Permission: "ALLOW"}
 	}
 	selects := func(filter client.ACLFilter, want ...client.ACL) {
 		t.Helper()
-		eventually(t, fmt.Sprint("the ACLs ", want), func() bool {
+		testwait.Until(t, fmt.Sprint("the ACLs ", want), func() bool {
 			got, err := admin.DescribeACLs(ctx, filter)
 			wantAdminError(t, err, nil)
 			return len(got) == len(want) && !slices.ContainsFunc(want, func(a client.ACL) bool { return !slices.Contains(got, a) })
@@ -86,8 +88,8 @@ func TestACLsAreManaged(t *testing.T) {
 }
 
 func TestACLCallsNeedAnAuthorizer(t *testing.T) {
-	admin := openAdmin(t, with(kafkatest.Start(t)))
-	ctx := testContext(t)
+	admin := openAdmin(t, with(testnode.Start(t)))
+	ctx := testwait.Context(t)
 	acl := client.ACL{ResourceType: "GROUP", ResourceName: "g", PatternType: "LITERAL", Principal: "User:a", Host: "*", Operation: "ALL", Permission: "ALLOW"}
 	wantFailed(t, admin.CreateACLs(ctx, acl), map[string]error{acl.String(): kerr.SecurityDisabled})
 	_, err := admin.DescribeACLs(ctx, acl.Filter())
@@ -97,15 +99,15 @@ func TestACLCallsNeedAnAuthorizer(t *testing.T) {
 }
 
 func TestClientQuotasAreManaged(t *testing.T) {
-	admin := openAdmin(t, with(kafkatest.Start(t)))
-	ctx := testContext(t)
+	admin := openAdmin(t, with(testnode.Start(t)))
+	ctx := testwait.Context(t)
 	const key = "producer_byte_rate"
 	set := func(entity client.QuotaEntity, value *float64) client.QuotaChange {
 		return client.QuotaChange{Entity: entity, Ops: []client.QuotaOp{{Key: key, Value: value}}}
 	}
 	selects := func(filter client.QuotaFilter, want map[string]float64) {
 		t.Helper()
-		eventually(t, fmt.Sprint("the quotas ", want), func() bool {
+		testwait.Until(t, fmt.Sprint("the quotas ", want), func() bool {
 			described, err := admin.DescribeClientQuotas(ctx, filter)
 			wantAdminError(t, err, nil)
 			got := map[string]float64{}
@@ -133,14 +135,14 @@ func TestClientQuotasAreManaged(t *testing.T) {
 }
 
 func TestSCRAMCredentialsAreManaged(t *testing.T) {
-	admin := openAdmin(t, with(kafkatest.Start(t)))
-	ctx := testContext(t)
+	admin := openAdmin(t, with(testnode.Start(t)))
+	ctx := testwait.Context(t)
 	const password = "correct-horse"
 	sha256 := client.SCRAMCredential{Mechanism: "SCRAM-SHA-256"}
 	sha512 := client.SCRAMCredential{Mechanism: "SCRAM-SHA-512", Iterations: 5000}
 	describes := func(want string, users ...string) {
 		t.Helper()
-		eventually(t, want, func() bool {
+		testwait.Until(t, want, func() bool {
 			described, err := admin.DescribeUserSCRAMCredentials(ctx, users...)
 			wantAdminError(t, err, nil)
 			return fmt.Sprint(described) == want

@@ -14,7 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -39,26 +41,23 @@ func wantAdminError(t *testing.T, err, want error) {
 // awaitPartition waits until every listed broker reports the wanted leader and replicas.
 func awaitPartition(t *testing.T, admin *client.Admin, tp client.TopicPartition, leader int32, replicas ...int32) {
 	t.Helper()
-	ctx := testContext(t)
-	for agreeing := 0; agreeing < 8; { // requests rotate over the brokers
-		topics, err := admin.DescribeTopics(ctx, tp.Topic)
-		partitions := topics[tp.Topic].Partitions
-		if ctx.Err() != nil {
-			t.Fatalf("%s never had leader %d and replicas %v: %v", tp, leader, replicas, err)
+	testwait.NoError(t, fmt.Sprintf("leader %d and replicas %v of %s", leader, replicas, tp), func() error {
+		for range 8 { // requests rotate over the brokers
+			topics, err := admin.DescribeTopics(testwait.Context(t), tp.Topic)
+			partitions := topics[tp.Topic].Partitions
+			if len(partitions) <= int(tp.Partition) || partitions[tp.Partition].Leader != leader || !slices.Equal(partitions[tp.Partition].Replicas, replicas) {
+				return fmt.Errorf("got %+v, %v", partitions, err)
+			}
 		}
-		agreeing++
-		if len(partitions) <= int(tp.Partition) || partitions[tp.Partition].Leader != leader || !slices.Equal(partitions[tp.Partition].Replicas, replicas) {
-			agreeing = 0
-			time.Sleep(5 * time.Millisecond)
-		}
-	}
+		return nil
+	})
 }
 
 func TestAdminSeesChangesOfOtherClientsAtOnce(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1), kafkatest.Topic("b", 1))
+	node := testnode.Start(t, testnode.AutoCreateTopics(), kafkatest.Topic("a", 1), kafkatest.Topic("b", 1))
 	admin := newAdmin(t, node)
 	other := newAdmin(t, node)
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	_, err1 := admin.ListTopics(ctx)
 	_, err2 := admin.DescribeTopics(ctx, "a", "b")
 	_, err3 := admin.ListOffsets(ctx, client.LatestOffset, a0)
@@ -78,8 +77,8 @@ func TestAdminSeesChangesOfOtherClientsAtOnce(t *testing.T) {
 }
 
 func TestValidateOnlyChangesNothing(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
-	admin, ctx := newAdmin(t, node), testContext(t)
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
+	admin, ctx := newAdmin(t, node), testwait.Context(t)
 	check := admin.ValidateOnly()
 	segment := func(ms string) map[client.ConfigResource][]client.ConfigChange {
 		return map[client.ConfigResource][]client.ConfigChange{client.TopicConfigs("a"): {client.Set("segment.ms", ms)}}
@@ -107,8 +106,8 @@ func TestValidateOnlyChangesNothing(t *testing.T) {
 }
 
 func TestConfigsInBulkSucceedOrFailAlone(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1), kafkatest.Topic("b", 1))
-	admin, ctx := newAdmin(t, node), testContext(t)
+	node := testnode.Start(t, testnode.AutoCreateTopics(), kafkatest.Topic("a", 1), kafkatest.Topic("b", 1))
+	admin, ctx := newAdmin(t, node), testwait.Context(t)
 	a := client.TopicConfigs("a")
 	b := client.TopicConfigs("b")
 	gone := client.TopicConfigs("gone")
@@ -132,11 +131,11 @@ func TestConfigsInBulkSucceedOrFailAlone(t *testing.T) {
 
 func TestListOffsetsStopsAtAnOpenTransaction(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	write(t, node, "a", "0")
 	admin := newAdmin(t, node)
 	producer := newTransactional(t, node)
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	wantAdminError(t, producer.BeginTransaction(), nil)
 	_, err := producer.SendSync(ctx, client.ProducerRecord{Topic: "a", Timestamp: time.Now().Add(time.Minute)})
 	wantAdminError(t, err, nil)
@@ -151,9 +150,9 @@ func TestListOffsetsStopsAtAnOpenTransaction(t *testing.T) {
 // TestAdminWhileABrokerIsDown has a-0 on broker 1 only, a-1 on broker 3 only, and b-0 on both.
 func TestAdminWhileABrokerIsDown(t *testing.T) {
 	t.Parallel()
-	cluster := kafkatest.StartCluster(t, 3, kafkatest.Config("auto.leader.rebalance.enable", "false"), kafkatest.Config("min.insync.replicas", "1"))
+	cluster := testnode.StartCluster(t, 3, testnode.AutoCreateTopics(), kafkatest.Config("auto.leader.rebalance.enable", "false"), kafkatest.Config("min.insync.replicas", "1"))
 	admin := newAdmin(t, cluster.Node(1))
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	a1 := client.TopicPartition{Topic: "a", Partition: 1}
 	b0 := client.TopicPartition{Topic: "b"}
 	gone := client.TopicPartition{Topic: "gone"}
@@ -179,16 +178,16 @@ func TestAdminWhileABrokerIsDown(t *testing.T) {
 		listed <- err
 	}()
 	wantAdminError(t, errors.Join(cluster.Node(3).Restart(), <-listed), nil)
-	for !elected[b0] && ctx.Err() == nil { // until broker 3 is in the ISR again
-		elected, _ = admin.ElectAllLeaders(ctx, client.PreferredElection)
-		time.Sleep(5 * time.Millisecond)
-	}
+	testwait.Until(t, "broker 3 to be in the ISR again and elected", func() bool {
+		elected, _ := admin.ElectAllLeaders(testwait.Context(t), client.PreferredElection)
+		return elected[b0]
+	})
 	awaitPartition(t, admin, b0, 3, 3, 1)
 }
 
 // testPartialResults runs its calls concurrently, because each waits for the whole timeout.
 func testPartialResults(t *testing.T, admin *client.Admin, healthy, leaderless, missing client.TopicPartition) {
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	check := func(offsets map[client.TopicPartition]int64, err error) {
 		text := fmt.Sprint(err)
 		if _, ok := offsets[healthy]; !ok || len(offsets) != 1 || !strings.Contains(text, leaderless.String()+": REQUEST_TIMED_OUT") ||
@@ -209,7 +208,7 @@ func testPartialResults(t *testing.T, admin *client.Admin, healthy, leaderless, 
 
 // testReassignmentToStoppedBroker moves a-0 from broker 1 to broker 3, which cannot finish.
 func testReassignmentToStoppedBroker(t *testing.T, admin *client.Admin) {
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	move := func(options client.ReassignmentOptions, replicas ...int32) error {
 		return admin.AlterPartitionReassignments(ctx, map[client.TopicPartition][]int32{a0: replicas}, options)
 	}
@@ -225,8 +224,8 @@ func testReassignmentToStoppedBroker(t *testing.T, admin *client.Admin) {
 
 func TestAdminOnControllersFollowsTheActiveOne(t *testing.T) {
 	t.Parallel()
-	cluster := kafkatest.StartCluster(t, 3, kafkatest.Topic("a", 1))
-	ctx := testContext(t)
+	cluster := testnode.StartCluster(t, 3, kafkatest.Topic("a", 1))
+	ctx := testwait.Context(t)
 	request := kmsg.NewPtrDescribeQuorumRequest()
 	request.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: kafka.ClusterMetadataTopic, Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1)}}
 	raw, _, err := client.New(client.ForAdmin, with(cluster.Node(1)))

@@ -16,8 +16,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/clientkit/groupmember"
 	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -46,7 +48,7 @@ func quietAdmin(t *testing.T, properties client.Properties, engine ...kgo.Opt) *
 // openTransaction leaves a transaction open with one record in a-0.
 func openTransaction(t *testing.T, servers, id string) *client.Producer {
 	t.Helper()
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	p := newProducer(t, client.Properties{"bootstrap.servers": servers, "transactional.id": id, "transaction.timeout.ms": "20000"})
 	noFailure(t, p.InitTransactions(ctx), p.BeginTransaction())
 	p.Send(ctx, client.ProducerRecord{Topic: "a", Value: []byte("v")}, nil)
@@ -56,9 +58,9 @@ func openTransaction(t *testing.T, servers, id string) *client.Producer {
 
 func TestGroupOffsetsAreListedDespiteAPendingCommit(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	admin := quietAdmin(t, with(node))
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	before := client.Offsets{a0: {Offset: 1, LeaderEpoch: new(int32(0)), Metadata: "m"}}
 	noFailure(t, admin.AlterConsumerGroupOffsets(ctx, "g", before)) // The coordinator does not exist yet.
 	noFailure(t, admin.AlterConsumerGroupOffsets(ctx, "h", client.Offsets{a0: client.At(2)}))
@@ -80,10 +82,10 @@ func TestGroupOffsetsAreListedDespiteAPendingCommit(t *testing.T) {
 
 func TestGroupCallsFollowARecreatedTopic(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, testnode.AutoCreateTopics(), kafkatest.Topic("a", 1))
 	admin := quietAdmin(t, with(node))
 	other := quietAdmin(t, with(node))
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	noFailure(t, admin.AlterConsumerGroupOffsets(ctx, "g", client.Offsets{a0: client.At(1)}))
 	_, err := admin.DescribeProducers(ctx, a0)
 	noFailure(t, err, other.DeleteTopics(ctx, "a"))
@@ -102,9 +104,9 @@ func TestGroupCallsFollowARecreatedTopic(t *testing.T) {
 
 func TestGroupsAreFilteredAndMembersRemoved(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	admin := quietAdmin(t, with(node))
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	noFailure(t, admin.AlterConsumerGroupOffsets(ctx, "idle", client.Offsets{a0: client.At(0)}))
 	for group, instance := range map[string]string{"static": "one", "dynamic": ""} {
 		properties := with(node, "group.id", group)
@@ -141,9 +143,9 @@ func TestGroupsAreFilteredAndMembersRemoved(t *testing.T) {
 
 func TestFencingUsesTheRequestTimeoutAndAborts(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1), kafkatest.Config("transaction.max.timeout.ms", "20000"))
+	node := testnode.Start(t, kafkatest.Topic("a", 1), kafkatest.Config("transaction.max.timeout.ms", "20000"))
 	admin := quietAdmin(t, with(node, "request.timeout.ms", "12345"))
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	noFailure(t, admin.FenceProducers(ctx, "idle"), quietAdmin(t, with(node)).FenceProducers(ctx, "capped"))
 	p := openTransaction(t, node.Addr(), "busy")
 	for _, filter := range []client.TransactionFilter{{States: []string{"Ongoing"}}, {IDPattern: "b.*"}} {
@@ -166,13 +168,14 @@ func TestFencingUsesTheRequestTimeoutAndAborts(t *testing.T) {
 
 func TestGroupAndTransactionCallsSurviveACrash(t *testing.T) {
 	t.Parallel()
-	cluster := kafkatest.StartCluster(t, 3, kafkatest.Topic("a", 1))
+	cluster := testnode.StartCluster(t, 3, kafkatest.Topic("a", 1))
 	servers := strings.Join(cluster.Addrs(), ",")
 	admin := quietAdmin(t, client.Properties{"bootstrap.servers": servers})
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	noFailure(t, admin.AlterConsumerGroupOffsets(ctx, "g", client.Offsets{a0: client.At(3)}))
 	openTransaction(t, servers, "tx")
 	for _, topic := range []string{kafka.ConsumerOffsetsTopic, "__transaction_state", "a"} {
+		ctx := testwait.Context(t)
 		node := cluster.Node(cluster.Leader(topic, 0))
 		noFailure(t, node.Crash())
 		groups, err1 := admin.ListGroups(ctx)
@@ -183,23 +186,24 @@ func TestGroupAndTransactionCallsSurviveACrash(t *testing.T) {
 		if len(groups) != 1 || offsets[a0].Offset != 3 || len(transactions) != 1 || len(producers) != 1 {
 			t.Fatalf("without the leader of %s: %v %v %v %v", topic, groups, offsets, transactions, producers)
 		}
-		for synced := false; !synced; time.Sleep(10 * time.Millisecond) {
+		testwait.Until(t, "all replicas to be in sync", func() bool {
 			topics, err := admin.DescribeTopics(ctx, kafka.ConsumerOffsetsTopic, "__transaction_state", "a")
 			noFailure(t, err)
-			synced = true
+			synced := true
 			for _, d := range topics {
 				synced = synced && len(d.Partitions[0].InSync) == 3
 			}
-		}
+			return synced
+		})
 	}
 }
 
 func TestAnUnavailableCoordinatorFailsOnlyItsGroups(t *testing.T) {
 	t.Parallel()
-	cluster := kafkatest.StartCluster(t, 3, kafkatest.Topic("a", 1),
+	cluster := testnode.StartCluster(t, 3, kafkatest.Topic("a", 1),
 		kafkatest.Config("offsets.topic.num.partitions", "3"), kafkatest.Config("offsets.topic.replication.factor", "1"))
 	servers := strings.Join(cluster.Addrs(), ",")
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	groups := []string{"a", "b", "c"} // one for each partition
 	for _, group := range groups {
 		noFailure(t, quietAdmin(t, client.Properties{"bootstrap.servers": servers}).AlterConsumerGroupOffsets(ctx, group, client.Offsets{a0: client.At(1)}))

@@ -9,13 +9,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 func TestDeletionsAffectOnlyWhatTheyName(t *testing.T) {
 	t.Parallel()
 	p := newTap(t, startWithRecords(t))
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	admin := p.admin()
 	for _, tp := range []client.TopicPartition{a1, b0, b1} {
 		writeTo(t, with(p.node), tp, "0", "1", "2", "3")
@@ -38,9 +40,9 @@ func TestDeletionsAffectOnlyWhatTheyName(t *testing.T) {
 
 func TestAnACLFilterDeletesNoACLThatDiffersInOneField(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Config("super.users", "User:ANONYMOUS"),
+	node := testnode.Start(t, kafkatest.Config("super.users", "User:ANONYMOUS"),
 		kafkatest.Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"))
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	admin := newAdmin(t, node)
 	acl := client.ACL{ResourceType: "TOPIC", ResourceName: "a", PatternType: "LITERAL", Principal: "User:ann", Host: "127.0.0.1", Operation: "READ", Permission: "DENY"}
 	all := slices.Repeat([]client.ACL{acl}, 8)
@@ -62,8 +64,8 @@ func TestAnACLFilterDeletesNoACLThatDiffersInOneField(t *testing.T) {
 // The node never sees these requests: each would need a cluster in a particular state.
 func TestRequestsThatCanDiscardDataAskForNoMoreThanTheCall(t *testing.T) {
 	t.Parallel()
-	p := newTap(t, kafkatest.Start(t, kafkatest.Topic("a", 2)))
-	ctx := testContext(t)
+	p := newTap(t, testnode.Start(t, kafkatest.Topic("a", 2)))
+	ctx := testwait.Context(t)
 	admin := p.admin()
 	for _, key := range []kmsg.Key{kmsg.ElectLeaders, kmsg.AlterPartitionAssignments, kmsg.UpdateFeatures, kmsg.WriteTxnMarkers, kmsg.CreateTopics, kmsg.IncrementalAlterConfigs} {
 		p.handle(key, responding(func(kmsg.Response) {}))

@@ -8,12 +8,14 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 func TestTopicsAreManaged(t *testing.T) {
-	node := kafkatest.Start(t)
-	admin, ctx := newAdmin(t, node), testContext(t)
+	node := testnode.Start(t, testnode.AutoCreateTopics())
+	admin, ctx := newAdmin(t, node), testwait.Context(t)
 	if err := admin.CreateTopics(ctx, client.NewTopic{Name: "a", Partitions: 2, Configs: map[string]string{"retention.ms": "5000"}}, client.NewTopic{Name: "b"}); err != nil {
 		t.Fatal(err)
 	}
@@ -43,8 +45,8 @@ func TestTopicsAreManaged(t *testing.T) {
 }
 
 func TestConfigsAreChanged(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1, "retention.ms=5000", "cleanup.policy=compact"))
-	admin, ctx := newAdmin(t, node), testContext(t)
+	node := testnode.Start(t, kafkatest.Topic("a", 1, "retention.ms=5000", "cleanup.policy=compact"))
+	admin, ctx := newAdmin(t, node), testwait.Context(t)
 	of := client.TopicConfigs("a")
 	if err := admin.AlterConfigs(ctx, of, client.Set("segment.ms", "7000"), client.Unset("retention.ms"), client.Append("cleanup.policy", "delete")); err != nil {
 		t.Fatal(err)
@@ -67,9 +69,9 @@ func TestConfigsAreChanged(t *testing.T) {
 
 func TestGroupsAndTheirOffsets(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	write(t, node, "a", "0", "1", "2")
-	admin, ctx := newAdmin(t, node), testContext(t)
+	admin, ctx := newAdmin(t, node), testwait.Context(t)
 	consumer := newConsumer(t, with(node, "group.id", "g", "auto.offset.reset", "earliest", "client.id", "me"))
 	if err := consumer.Subscribe([]string{"a"}, client.RebalanceListener{}); err != nil {
 		t.Fatal(err)
@@ -112,9 +114,9 @@ func TestGroupsAndTheirOffsets(t *testing.T) {
 }
 
 func TestRecordsAreDeleted(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	write(t, node, "a", "0", "1", "2")
-	admin, ctx := newAdmin(t, node), testContext(t)
+	admin, ctx := newAdmin(t, node), testwait.Context(t)
 	first, err := admin.DeleteRecords(ctx, map[client.TopicPartition]int64{a0: 2})
 	if err != nil || first[a0] != 2 {
 		t.Errorf("%v, %v", first, err)
@@ -130,9 +132,9 @@ func TestRecordsAreDeleted(t *testing.T) {
 }
 
 func TestTheClusterIsDescribed(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	write(t, node, "a", "0")
-	admin, ctx := newAdmin(t, node), testContext(t)
+	admin, ctx := newAdmin(t, node), testwait.Context(t)
 	cluster, err := admin.DescribeCluster(ctx)
 	if err != nil || len(cluster.Nodes) != 1 || cluster.ID == "" {
 		t.Errorf("%+v, %v", cluster, err)
@@ -155,7 +157,7 @@ func TestTheClusterIsDescribed(t *testing.T) {
 // TestAdminWaitsForABroker for default.api.timeout.ms.
 func TestAdminWaitsForABroker(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t)
+	node := testnode.Start(t)
 	if err := node.Stop(); err != nil {
 		t.Fatal(err)
 	}
@@ -164,12 +166,12 @@ func TestAdminWaitsForABroker(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer hurried.Close()
-	err = hurried.CreateTopics(testContext(t), client.NewTopic{Name: "a"})
+	err = hurried.CreateTopics(testwait.Context(t), client.NewTopic{Name: "a"})
 	errorIs(t, err, func(err error) bool {
 		return errors.Is(err, client.ErrTimeout) && client.IsRetriable(err) && strings.Contains(err.Error(), "refused")
 	}, "a timeout that says why")
 	created := make(chan error)
-	go func() { created <- newAdmin(t, node).CreateTopics(testContext(t), client.NewTopic{Name: "a"}) }()
+	go func() { created <- newAdmin(t, node).CreateTopics(testwait.Context(t), client.NewTopic{Name: "a"}) }()
 	if err := errors.Join(node.Restart(), <-created); err != nil {
 		t.Fatal(err)
 	}
@@ -177,10 +179,10 @@ func TestAdminWaitsForABroker(t *testing.T) {
 
 // TestNothingAskedIsNothingAnswered: a list that happens to be empty doesn't mean all.
 func TestNothingAskedIsNothingAnswered(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	write(t, node, "a", "0")
 	newTransactional(t, node)
-	admin, ctx := newAdmin(t, node), testContext(t)
+	admin, ctx := newAdmin(t, node), testwait.Context(t)
 	topics, err1 := admin.DescribeTopics(ctx)
 	transactions, err2 := admin.DescribeTransactions(ctx)
 	producers, err3 := admin.DescribeProducers(ctx)

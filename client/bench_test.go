@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"barnabas/client"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -18,7 +19,7 @@ import (
 func BenchmarkProduce(b *testing.B) {
 	value := make([]byte, 100)
 	b.Run("client", func(b *testing.B) {
-		producer, ctx := newProducer(b, with(kafkatest.Start(b, kafkatest.Topic("a", 1)))), b.Context()
+		producer, ctx := newProducer(b, with(testnode.Start(b, kafkatest.Topic("a", 1)))), b.Context()
 		var failed atomic.Int64
 		done := func(_ client.RecordMetadata, err error) {
 			if err != nil {
@@ -34,7 +35,7 @@ func BenchmarkProduce(b *testing.B) {
 		}
 	})
 	b.Run("engine", func(b *testing.B) {
-		engine, _, err := client.New(client.ForProducer, with(kafkatest.Start(b, kafkatest.Topic("a", 1))), kgo.MaxBufferedRecords(1<<30))
+		engine, _, err := client.New(client.ForProducer, with(testnode.Start(b, kafkatest.Topic("a", 1))), kgo.MaxBufferedRecords(1<<30))
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -59,7 +60,7 @@ func BenchmarkProduce(b *testing.B) {
 // BenchmarkPoll is one record of a poll of up to 500.
 func BenchmarkPoll(b *testing.B) {
 	const records = 50_000
-	node := kafkatest.Start(b, kafkatest.Topic("a", 1))
+	node := testnode.Start(b, kafkatest.Topic("a", 1))
 	producer := newProducer(b, with(node))
 	for range records {
 		producer.Send(b.Context(), client.ProducerRecord{Topic: "a", Value: make([]byte, 100)}, nil)

@@ -1,7 +1,6 @@
 package client_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +8,6 @@ import (
 	"log/slog"
 	"net"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -18,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -55,21 +55,10 @@ func (p *tap) plainClient(d *failingDialer) *kgo.Client {
 }
 
 // logBuffer collects the warnings of a client.
-type logBuffer struct {
-	mu   sync.Mutex
-	text bytes.Buffer // guarded by mu
-}
-
-func (b *logBuffer) Write(line []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.text.Write(line)
-}
+type logBuffer struct{ testwait.Log }
 
 func (b *logBuffer) count(text string) int {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return strings.Count(b.text.String(), text)
+	return strings.Count(b.String(), text)
 }
 
 func (b *logBuffer) option() client.Option {
@@ -79,7 +68,7 @@ func (b *logBuffer) option() client.Option {
 func TestProducerRetriesWhileAProxyClosesConnections(t *testing.T) {
 	t.Parallel()
 	for _, lost := range []kmsg.Key{kmsg.InitProducerID, kmsg.Produce} {
-		node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+		node := testnode.Start(t, kafkatest.Topic("a", 1))
 		proxy := newTap(t, node)
 		producer := proxy.producer()
 		proxy.loseResponse(lost, proxy.beginOutage)
@@ -90,11 +79,11 @@ func TestProducerRetriesWhileAProxyClosesConnections(t *testing.T) {
 
 func TestPlainClientRetriesClosedConnectionsOnlyAfterAResponse(t *testing.T) {
 	t.Parallel()
-	proxy := newTap(t, kafkatest.Start(t))
+	proxy := newTap(t, testnode.Start(t))
 	handshake := &failingDialer{err: io.EOF} // what a TLS dialer returns
 	engine := proxy.plainClient(handshake)
 	request := func() error {
-		_, err := kmsg.NewPtrMetadataRequest().RequestWith(testContext(t), engine)
+		_, err := kmsg.NewPtrMetadataRequest().RequestWith(testwait.Context(t), engine)
 		return err
 	}
 	wantHint := func(hint string) {
@@ -125,74 +114,74 @@ func TestPlainClientRetriesClosedConnectionsOnlyAfterAResponse(t *testing.T) {
 
 func TestEngineOfAConsumerRetriesClosedConnections(t *testing.T) {
 	t.Parallel()
-	proxy := newTap(t, kafkatest.Start(t, kafkatest.Topic("a", 1)))
+	proxy := newTap(t, testnode.Start(t, kafkatest.Topic("a", 1)))
 	consumer := proxy.consumer("group.id", "g")
 	noFailure(t, consumer.Subscribe([]string{"a"}, client.RebalanceListener{}))
-	_, err := consumer.PartitionsFor(testContext(t), "a")
+	_, err := consumer.PartitionsFor(testwait.Context(t), "a")
 	noFailure(t, err)
 	engine := engineOf(consumer)
 	proxy.loseResponse(kmsg.DescribeCluster, func() { proxy.loseResponse(kmsg.DescribeCluster, proxy.beginOutage) })
-	_, err = kmsg.NewPtrDescribeClusterRequest().RequestWith(testContext(t), engine)
+	_, err = kmsg.NewPtrDescribeClusterRequest().RequestWith(testwait.Context(t), engine)
 	noFailure(t, err)
 }
 
 func TestEndOfTransactionIsRepeatedUntilItsOutcomeIsKnown(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	proxy := newTap(t, node)
 	dialer := &failingDialer{tap: proxy, err: errors.New("an error that franz-go does not retry")}
 	producer, err := client.NewProducer(proxy.properties([]string{"transactional.id", "t"}), new(logBuffer).option(), client.EngineOption(kgo.Dialer(dialer.dial)))
 	noFailure(t, err)
 	defer func() { noFailure(t, producer.Close()) }()
-	noFailure(t, producer.InitTransactions(testContext(t)))
+	noFailure(t, producer.InitTransactions(testwait.Context(t)))
 	errWork := errors.New("the work failed")
 	for _, fault := range []func(){proxy.beginOutage, func() { dialer.failures.Store(2) }} {
 		proxy.loseResponse(kmsg.EndTxn, fault)
-		err := producer.InTransaction(testContext(t), func() error { return errors.Join(sendOne(t, producer, "x"), errWork) })
+		err := producer.InTransaction(testwait.Context(t), func() error { return errors.Join(sendOne(t, producer, "x"), errWork) })
 		expectEqual(t, "the error of an aborted transaction", fmt.Sprint(err), errWork.Error())
 		proxy.loseResponse(kmsg.EndTxn, fault)
-		noFailure(t, producer.InTransaction(testContext(t), func() error { return sendOne(t, producer, "v") }))
+		noFailure(t, producer.InTransaction(testwait.Context(t), func() error { return sendOne(t, producer, "v") }))
 	}
 	expectEqual(t, "committed records", committedValues(t, node, 2), "vv")
 }
 
 func TestFailedEndOfTransactionIsAbortableOnlyIfTheCoordinatorSaysSo(t *testing.T) {
 	t.Parallel()
-	proxy := newTap(t, kafkatest.Start(t, kafkatest.Topic("a", 1)))
+	proxy := newTap(t, testnode.Start(t, kafkatest.Topic("a", 1)))
 	reject := func(code *kerr.Error) {
 		proxy.once(kmsg.EndTxn, responding(func(r *kmsg.EndTxnResponse) { r.ErrorCode = code.Code }))
 	}
 	begin := func(id string) *client.Producer {
 		producer := proxy.producer("transactional.id", id)
-		noFailure(t, producer.InitTransactions(testContext(t)), producer.BeginTransaction(), sendOne(t, producer, "v"))
+		noFailure(t, producer.InitTransactions(testwait.Context(t)), producer.BeginTransaction(), sendOne(t, producer, "v"))
 		return producer
 	}
 
 	producer := begin("login")
 	proxy.loseResponse(kmsg.EndTxn, func() { reject(kerr.SaslAuthenticationFailed) })
-	errorIs(t, producer.CommitTransaction(testContext(t)), client.IsFatal, "fatal: the first attempt has committed")
+	errorIs(t, producer.CommitTransaction(testwait.Context(t)), client.IsFatal, "fatal: the first attempt has committed")
 
 	producer = begin("commit")
 	reject(kerr.TransactionAbortable)
-	errorIs(t, producer.CommitTransaction(testContext(t)), client.IsAbortable, "abortable")
-	noFailure(t, producer.AbortTransaction(testContext(t)), producer.BeginTransaction())
+	errorIs(t, producer.CommitTransaction(testwait.Context(t)), client.IsAbortable, "abortable")
+	noFailure(t, producer.AbortTransaction(testwait.Context(t)), producer.BeginTransaction())
 
 	producer = begin("abort")
 	reject(kerr.InvalidRequest)
-	errorIs(t, producer.AbortTransaction(testContext(t)), client.IsFatal, "fatal: another abort would fail too")
+	errorIs(t, producer.AbortTransaction(testwait.Context(t)), client.IsFatal, "fatal: another abort would fail too")
 }
 
 func TestRepeatedConnectionWarningsAreLimited(t *testing.T) {
 	t.Parallel()
-	proxy := newTap(t, kafkatest.Start(t))
+	proxy := newTap(t, testnode.Start(t))
 	dialer := &failingDialer{tap: proxy, err: &net.OpError{Op: "dial", Err: errors.New("refused")}}
 	dialer.failures.Store(5)
 	log := new(logBuffer)
 	admin, err := client.NewAdmin(proxy.properties(nil), log.option(), client.EngineOption(kgo.Dialer(dialer.dial)))
 	noFailure(t, err)
 	defer func() { noFailure(t, admin.Close()) }()
-	eventually(t, "a response", func() bool {
-		_, err := admin.Engine().BrokerMetadata(testContext(t))
+	testwait.Until(t, "a response", func() bool {
+		_, err := admin.Engine().BrokerMetadata(testwait.Context(t))
 		return err == nil
 	})
 	if n := log.count("unable to open connection"); n < 1 || n > 2 { // two if the machine stalls

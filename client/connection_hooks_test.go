@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -47,9 +49,9 @@ func TestHooksGetTheDialersConnectionsAndClosedOnesAreStillRetried(t *testing.T)
 			engine, _, err := client.New(client.ForProducer, proxy.properties(nil), dialer, kgo.WithHooks(hook))
 			noFailure(t, err)
 			defer engine.Close()
-			noFailure(t, engine.Ping(testContext(t)))
+			noFailure(t, engine.Ping(testwait.Context(t)))
 			proxy.loseResponse(kmsg.DescribeCluster, proxy.beginOutage)
-			_, err = kmsg.NewPtrDescribeClusterRequest().RequestWith(testContext(t), engine)
+			_, err = kmsg.NewPtrDescribeClusterRequest().RequestWith(testwait.Context(t), engine)
 			noFailure(t, err)
 		},
 		"producer": func(t *testing.T, proxy *tap, dialer kgo.Opt, hook *connectionTypes) {
@@ -57,21 +59,21 @@ func TestHooksGetTheDialersConnectionsAndClosedOnesAreStillRetried(t *testing.T)
 			noFailure(t, err)
 			proxy.loseResponse(kmsg.Produce, proxy.beginOutage)
 			noFailure(t, sendOne(t, producer, "1"), producer.Close())
-			eventually(t, "the hook has seen the record", func() bool { return hook.records.Load() == 1 })
+			testwait.Until(t, "the hook has seen the record", func() bool { return hook.records.Load() == 1 })
 		},
 		"engine of a consumer": func(t *testing.T, proxy *tap, dialer kgo.Opt, hook *connectionTypes) {
 			consumer, err := client.NewConsumer(proxy.properties([]string{"group.id", "g"}), new(logBuffer).option(), client.EngineOption(dialer, kgo.WithHooks(hook)))
 			noFailure(t, err)
 			noFailure(t, consumer.Subscribe([]string{"a"}, client.RebalanceListener{}))
-			noFailure(t, engineOf(consumer).Ping(testContext(t)), consumer.Close())
+			noFailure(t, engineOf(consumer).Ping(testwait.Context(t)), consumer.Close())
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			proxy := newTap(t, kafkatest.Start(t, kafkatest.Topic("a", 1)))
+			proxy := newTap(t, testnode.Start(t, kafkatest.Topic("a", 1)))
 			hook := new(connectionTypes)
 			use(t, proxy, kgo.Dialer((&failingDialer{tap: proxy}).dial), hook)
-			eventually(t, "the hook has seen connections and responses", func() bool {
+			testwait.Until(t, "the hook has seen connections and responses", func() bool {
 				return hook.connects.Load() > 0 && hook.disconnects.Load() > 0 && hook.reads.Load() > 0
 			})
 			for name := range hook.types.Range {

@@ -21,6 +21,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -43,17 +45,17 @@ func writeTo(t *testing.T, p client.Properties, tp client.TopicPartition, values
 	producer, err := client.NewProducer(client.Properties{"bootstrap.servers": p["bootstrap.servers"]}, client.Logger(slog.New(slog.DiscardHandler)))
 	noFailure(t, err)
 	for _, v := range values {
-		producer.Send(testContext(t), client.ProducerRecord{Topic: tp.Topic, Partition: &tp.Partition, Value: []byte(v)}, nil)
+		producer.Send(testwait.Context(t), client.ProducerRecord{Topic: tp.Topic, Partition: &tp.Partition, Value: []byte(v)}, nil)
 	}
-	noFailure(t, producer.Flush(testContext(t)), producer.Close())
+	noFailure(t, producer.Flush(testwait.Context(t)), producer.Close())
 }
 
 // pollUntil calls TryPoll on the consumers until a condition holds, and returns the values.
 func pollUntil(t *testing.T, what string, holds func() bool, consumers ...*client.Consumer) (values []string) {
 	t.Helper()
-	for ctx := testContext(t); !holds(); time.Sleep(time.Millisecond) {
-		if ctx.Err() != nil {
-			t.Fatalf("timed out waiting until %s", what)
+	testwait.Until(t, what, func() bool {
+		if holds() {
+			return true
 		}
 		for _, c := range consumers {
 			records, err := c.TryPoll()
@@ -62,7 +64,8 @@ func pollUntil(t *testing.T, what string, holds func() bool, consumers ...*clien
 				values = append(values, string(r.Value))
 			}
 		}
-	}
+		return false
+	})
 	return values
 }
 
@@ -94,7 +97,7 @@ func (c *traffic) OnFetchBatchRead(b kgo.BrokerMetadata, _ string, _ int32, _ kg
 func (c *traffic) option() client.Option { return client.EngineOption(kgo.WithHooks(c)) }
 
 func TestAssignAndPauseKeepFetchedRecords(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 2), kafkatest.Topic("b", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 2), kafkatest.Topic("b", 1))
 	writeTo(t, with(node), a0, "0", "1", "2", "3", "4")
 	writeTo(t, with(node), b0, "b0", "b1")
 	var seen traffic
@@ -126,7 +129,7 @@ func TestAssignAndPauseKeepFetchedRecords(t *testing.T) {
 func TestRandomAssignSeekAndPause(t *testing.T) {
 	t.Parallel()
 	const partitions, length = 4, 40
-	node := kafkatest.Start(t, kafkatest.Topic("a", partitions))
+	node := testnode.Start(t, kafkatest.Topic("a", partitions))
 	for p := range int32(partitions) {
 		for range length / 10 {
 			writeTo(t, with(node), client.TopicPartition{Topic: "a", Partition: p}, make([]string, 10)...)
@@ -163,7 +166,7 @@ func TestRandomAssignSeekAndPause(t *testing.T) {
 		}
 		records, err := c.TryPoll()
 		if at, ok := position[tp]; ok && records.Len() == 0 && !paused[tp] && at < length {
-			records, err = c.Poll(testContext(t))
+			records, err = c.Poll(testwait.Context(t))
 		}
 		noFailure(t, err)
 		for r := range records.All() {
@@ -177,7 +180,7 @@ func TestRandomAssignSeekAndPause(t *testing.T) {
 }
 
 func TestAParkedFetchDoesNotDelaySeekOrAssign(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 2))
+	node := testnode.Start(t, kafkatest.Topic("a", 2))
 	writeTo(t, with(node), a0, "0")
 	writeTo(t, with(node), a1, "1")
 	c := openConsumer(t, with(node, "fetch.max.wait.ms", "600000"))
@@ -193,7 +196,7 @@ func TestAParkedFetchDoesNotDelaySeekOrAssign(t *testing.T) {
 func TestPartitionsOfAFailedFetchAreRetriedTogether(t *testing.T) {
 	t.Parallel()
 	const partitions = 32
-	node := kafkatest.Start(t, kafkatest.Topic("a", partitions))
+	node := testnode.Start(t, kafkatest.Topic("a", partitions))
 	writeTo(t, with(node), a0, "0")
 	proxy := newTap(t, node)
 	c := openConsumer(t, with(node, "fetch.max.wait.ms", "600000", "retry.backoff.ms", "250"), proxy.options()...)
@@ -223,7 +226,7 @@ func TestPartitionsOfAFailedFetchAreRetriedTogether(t *testing.T) {
 
 func TestLagAndProgressWithoutRecords(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 2))
+	node := testnode.Start(t, kafkatest.Topic("a", 2))
 	c := openConsumer(t, with(node, "isolation.level", "read_committed", "fetch.max.wait.ms", "600000", "max.poll.records", "1"), client.ReportProgress())
 	noFailure(t, c.Assign(a0, a1))
 	if _, known := c.CurrentLag(a0); known {
@@ -232,15 +235,15 @@ func TestLagAndProgressWithoutRecords(t *testing.T) {
 	pollUntil(t, "the lag of an empty partition is known", hasLag(c, a0, 0), c)
 	producer := newTransactional(t, node)
 	noFailure(t, producer.BeginTransaction())
-	_, err := producer.SendSync(testContext(t), client.ProducerRecord{Topic: "a", Partition: new(int32(0))})
-	noFailure(t, err, producer.AbortTransaction(testContext(t)))
-	records, err := c.Poll(testContext(t))
+	_, err := producer.SendSync(testwait.Context(t), client.ProducerRecord{Topic: "a", Partition: new(int32(0))})
+	noFailure(t, err, producer.AbortTransaction(testwait.Context(t)))
+	records, err := c.Poll(testwait.Context(t))
 	if next := records.NextOffsets()[a0]; err != nil || records.Len() != 0 || next.Offset != 2 || next.LeaderEpoch == nil {
 		t.Fatal(records.Len(), next, err)
 	}
 	writeTo(t, with(node), a1, "0", "1", "2")
 	same(t, poll(t, c, 1), "0")
-	same(t, pollUntil(t, "the lag is 0", func() bool { at, _ := c.Position(testContext(t), a1); return at == 3 && hasLag(c, a1, 0)() }, c), "1", "2")
+	same(t, pollUntil(t, "the lag is 0", func() bool { at, _ := c.Position(testwait.Context(t), a1); return at == 3 && hasLag(c, a1, 0)() }, c), "1", "2")
 	noFailure(t, c.Seek(a1, 1))
 	if lag, known := c.CurrentLag(a1); lag != 2 || !known {
 		t.Error(lag, known)
@@ -248,7 +251,7 @@ func TestLagAndProgressWithoutRecords(t *testing.T) {
 }
 
 func TestSeekToDetectsTruncation(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	writeTo(t, with(node), a0, "0", "1")
 	noFailure(t, node.Restart()) // a new leader epoch
 	writeTo(t, with(node), a0, "2", "3", "4")
@@ -258,18 +261,18 @@ func TestSeekToDetectsTruncation(t *testing.T) {
 	same(t, poll(t, c, 3), "2", "3", "4")
 	c = openConsumer(t, with(node, "auto.offset.reset", "none"))
 	noFailure(t, c.Assign(a0), c.SeekTo(a0, diverged))
-	_, err := c.Poll(testContext(t))
+	_, err := c.Poll(testwait.Context(t))
 	failsWith(t, err, client.ErrOffsetOutOfRange)
 	noFailure(t, c.SeekTo(a0, client.OffsetAndMetadata{Offset: 1, LeaderEpoch: new(int32(0))}))
 	same(t, poll(t, c, 4), "1", "2", "3", "4")
 }
 
 func TestAFailingPartitionDoesNotStopOthers(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 2))
+	node := testnode.Start(t, kafkatest.Topic("a", 2))
 	writeTo(t, with(node), a0, "0")
 	c := openConsumer(t, with(node, "auto.offset.reset", "none"))
 	noFailure(t, c.Assign(a0, a1), c.Seek(a0, 0))
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	for read, failures := 0, 0; read == 0 || failures < 2; { // the error recurs
 		noFailure(t, ctx.Err())
 		records, err := c.Poll(ctx)
@@ -283,19 +286,19 @@ func TestAFailingPartitionDoesNotStopOthers(t *testing.T) {
 
 func TestAMissingTopicDoesNotStopOthers(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, testnode.AutoCreateTopics(), kafkatest.Topic("a", 1))
 	writeTo(t, with(node), a0, "0")
 	c := openConsumer(t, with(node, "group.id", "g", "allow.auto.create.topics", "false", "retry.backoff.ms", "10"))
-	noFailure(t, c.Assign(a0, a1, b0), c.SeekToBeginning(testContext(t), a1))
+	noFailure(t, c.Assign(a0, a1, b0), c.SeekToBeginning(testwait.Context(t), a1))
 	same(t, poll(t, c, 1), "0")
-	ends, err := c.EndOffsets(testContext(t), a0, a1, b0)
+	ends, err := c.EndOffsets(testwait.Context(t), a0, a1, b0)
 	failsWith(t, err, client.ErrUnknownTopic)
 	if len(ends) != 1 || ends[a0] != 1 {
 		t.Error(ends)
 	}
-	noFailure(t, c.CommitSync(testContext(t), nil), newAdmin(t, node).CreatePartitions(testContext(t), "a", 2))
+	noFailure(t, c.CommitSync(testwait.Context(t), nil), newAdmin(t, node).CreatePartitions(testwait.Context(t), "a", 2))
 	writeTo(t, with(node), a1, "new partition")
-	if ends, err := c.EndOffsets(testContext(t), a1); err != nil || ends[a1] != 1 { // never from a cache
+	if ends, err := c.EndOffsets(testwait.Context(t), a1); err != nil || ends[a1] != 1 { // never from a cache
 		t.Error(ends, err)
 	}
 	same(t, poll(t, c, 1), "new partition")
@@ -307,37 +310,37 @@ func TestAMissingTopicDoesNotStopOthers(t *testing.T) {
 // the records of the transaction twice.
 func TestAPendingFirstCommitIsWaitedFor(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 2))
+	node := testnode.Start(t, kafkatest.Topic("a", 2))
 	writeTo(t, with(node), a0, "0", "1", "2")
 	writeTo(t, with(node), a1, "other")
 	producer := newTransactional(t, node)
 	noFailure(t, producer.BeginTransaction(),
-		producer.SendOffsetsToTransaction(testContext(t), client.Offsets{a0: client.At(2)}, client.GroupMetadata{GroupID: "g", GenerationID: -1}))
+		producer.SendOffsetsToTransaction(testwait.Context(t), client.Offsets{a0: client.At(2)}, client.GroupMetadata{GroupID: "g", GenerationID: -1}))
 	c := openConsumer(t, with(node, "group.id", "g", "enable.auto.commit", "false", "default.api.timeout.ms", "150"))
 	noFailure(t, c.Assign(a0, a1))
 	same(t, poll(t, c, 1), "other")
 	pollNothing(t, c)
-	_, position := c.Position(testContext(t), a0)
-	_, named := c.Committed(testContext(t), a0)
-	_, all := c.Committed(testContext(t))
-	for _, err := range []error{position, named, all, c.Rewind(testContext(t))} {
+	_, position := c.Position(testwait.Context(t), a0)
+	_, named := c.Committed(testwait.Context(t), a0)
+	_, all := c.Committed(testwait.Context(t))
+	for _, err := range []error{position, named, all, c.Rewind(testwait.Context(t))} {
 		failsWith(t, err, client.ErrTimeout)
 	}
-	noFailure(t, producer.CommitTransaction(testContext(t)))
+	noFailure(t, producer.CommitTransaction(testwait.Context(t)))
 	same(t, poll(t, c, 1), "2")
 }
 
 func TestEngineOptionsAreHonouredOrNamed(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	writeTo(t, with(node), a0, "0")
-	var log strings.Builder
+	var log testwait.Log
 	c, err := client.NewConsumer(with(node, "group.id", "g"), client.Logger(slog.New(slog.NewTextHandler(&log, nil))),
 		client.EngineOption(kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.InstanceID("i"), kgo.MaxConcurrentFetches(1)))
 	noFailure(t, err)
 	if !strings.Contains(log.String(), "options=[MaxConcurrentFetches]") || c.GroupMetadata().InstanceID != "i" {
 		t.Errorf("%+v, log: %s", c.GroupMetadata(), &log)
 	}
-	noFailure(t, c.Assign(a0), engineOf(c).Ping(testContext(t)))
+	noFailure(t, c.Assign(a0), engineOf(c).Ping(testwait.Context(t)))
 	same(t, poll(t, c, 1), "0")
 	noFailure(t, c.Close())
 	if _, err := client.NewConsumer(with(node), client.EngineOption(kgo.ShareGroup("s"))); err == nil || !strings.Contains(err.Error(), "ShareGroup") {
@@ -348,7 +351,7 @@ func TestEngineOptionsAreHonouredOrNamed(t *testing.T) {
 // TestOldRequestVersions reads and commits as with a broker that has no topic ids.
 func TestOldRequestVersions(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	writeTo(t, with(node), a0, "0")
 	for _, value := range []string{"0", "1"} {
 		c := openConsumer(t, with(node, "group.id", "g"), client.EngineOption(kgo.MaxVersions(kversion.V2_3_0())))
@@ -363,7 +366,7 @@ func TestOldRequestVersions(t *testing.T) {
 // exactly the records that Poll has returned.
 func TestCloseRacesWithPoll(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	writeTo(t, with(node), a0, make([]string, 200)...)
 	random := rand.New(rand.NewPCG(3, 4))
 	for i := range 45 {
@@ -402,7 +405,7 @@ func TestCloseRacesWithPoll(t *testing.T) {
 func TestADamagedBatchIsNeverSkipped(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	node := kafkatest.Start(t, kafkatest.Dir(dir), kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Dir(dir), kafkatest.Topic("a", 1))
 	for _, value := range []string{"first", "second", "third"} {
 		writeTo(t, with(node), a0, value)
 	}
@@ -417,7 +420,7 @@ func TestADamagedBatchIsNeverSkipped(t *testing.T) {
 	noFailure(t, c.Assign(a0), unchecked.Assign(a0))
 	same(t, poll(t, c, 1), "first")
 	for range 2 {
-		_, err := c.Poll(testContext(t))
+		_, err := c.Poll(testwait.Context(t))
 		failsWith(t, err, kerr.CorruptMessage)
 	}
 	noFailure(t, c.Seek(a0, 2))

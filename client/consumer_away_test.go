@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -19,7 +21,7 @@ func polling(t *testing.T, consumer *client.Consumer) (values <-chan string) {
 	go func() {
 		defer close(read)
 		for {
-			records, err := consumer.Poll(testContext(t))
+			records, err := consumer.Poll(testwait.Context(t))
 			if errors.Is(err, client.ErrClosed) {
 				return
 			}
@@ -56,7 +58,7 @@ func TestABrokerThatIsAwayIsNoError(t *testing.T) {
 	t.Parallel() // it mostly waits
 	for protocol, away := range map[string]string{"classic": "unable to open connection", "consumer": "unable to open connection"} {
 		t.Run(protocol, func(t *testing.T) {
-			node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+			node := testnode.Start(t, kafkatest.Topic("a", 1))
 			write(t, node, "a", "0")
 			log := heardInLog{away, make(chan bool, 1)}
 			consumer, err := client.NewConsumer(with(node, "group.id", "g", "group.protocol", protocol, "auto.offset.reset", "earliest"),
@@ -74,7 +76,7 @@ func TestABrokerThatIsAwayIsNoError(t *testing.T) {
 			}
 			select {
 			case <-log.told:
-			case <-testContext(t).Done():
+			case <-testwait.Context(t).Done():
 				t.Errorf("the consumer has not noticed")
 			}
 			if err := node.Restart(); err != nil {
@@ -100,7 +102,7 @@ func TestABrokerThatIsAwayIsNoError(t *testing.T) {
 // goes on waiting, and lets partitions go meanwhile.
 func TestMarkersAloneHoldUpNoRebalance(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 2))
+	node := testnode.Start(t, kafkatest.Topic("a", 2))
 	properties := with(node, "group.id", "g", "isolation.level", "read_committed", "auto.offset.reset", "earliest", "heartbeat.interval.ms", "50")
 	first, second := newConsumer(t, properties), newConsumer(t, properties)
 	if err := errors.Join(first.Subscribe([]string{"a"}, client.RebalanceListener{}), second.Subscribe([]string{"a"}, client.RebalanceListener{})); err != nil {
@@ -111,20 +113,15 @@ func TestMarkersAloneHoldUpNoRebalance(t *testing.T) {
 	if err := producer.BeginTransaction(); err != nil {
 		t.Fatal(err)
 	}
-	_, err := producer.SendSync(testContext(t), client.ProducerRecord{Topic: "a", Partition: new(int32(0)), Value: []byte("aborted")})
-	if err := errors.Join(err, producer.AbortTransaction(testContext(t))); err != nil {
+	_, err := producer.SendSync(testwait.Context(t), client.ProducerRecord{Topic: "a", Partition: new(int32(0)), Value: []byte("aborted")})
+	if err := errors.Join(err, producer.AbortTransaction(testwait.Context(t))); err != nil {
 		t.Fatal(err)
 	}
-	for ctx := testContext(t); ; {
-		at, err := first.Position(ctx, a0)
-		if at == 2 {
-			break
-		}
-		if ctx.Err() != nil {
-			t.Fatal(at, err)
-		}
-	}
-	for ctx := testContext(t); len(second.Assignment()) != 1; {
+	testwait.Equal(t, "the position after the marker", 2, func() int64 {
+		at, _ := first.Position(testwait.Context(t), a0)
+		return at
+	})
+	for ctx := testwait.Context(t); len(second.Assignment()) != 1; {
 		if ctx.Err() != nil {
 			t.Fatal("no partition has moved")
 		}
@@ -140,7 +137,7 @@ func TestMarkersAloneHoldUpNoRebalance(t *testing.T) {
 
 // TestCloseEndsPoll that waits in another goroutine.
 func TestCloseEndsPoll(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	for _, subscribe := range []func(*client.Consumer) error{
 		func(c *client.Consumer) error { return c.Assign(a0) },
 		func(c *client.Consumer) error { return c.Subscribe([]string{"a"}, client.RebalanceListener{}) },
@@ -192,7 +189,7 @@ func TestTheEndOfAContext(t *testing.T) {
 func TestAConsumerCloseEndsWithItsContext(t *testing.T) {
 	for _, protocol := range []string{"classic", "consumer"} {
 		t.Run(protocol, func(t *testing.T) {
-			node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+			node := testnode.Start(t, kafkatest.Topic("a", 1))
 			write(t, node, "a", "0")
 			consumer := newConsumer(t, with(node, "group.id", "g", "group.protocol", protocol, "auto.offset.reset", "earliest"))
 			if err := consumer.Subscribe([]string{"a"}, client.RebalanceListener{}); err != nil {
@@ -241,19 +238,19 @@ func TestABrokerThatHangsUpIsTriedAgain(t *testing.T) {
 	t.Parallel()
 	address := hangsUp(t)
 	producer := newProducer(t, client.Properties{"bootstrap.servers": address, "transactional.id": "t", "max.block.ms": "300"})
-	errorIs(t, producer.InitTransactions(testContext(t)), isTimeout, "a timeout")
+	errorIs(t, producer.InitTransactions(testwait.Context(t)), isTimeout, "a timeout")
 	consumer := newConsumer(t, client.Properties{"bootstrap.servers": address, "group.id": "g"})
 	if err := consumer.Subscribe([]string{"a"}, client.RebalanceListener{}); err != nil {
 		t.Fatal(err)
 	}
 	pollNothing(t, consumer)
-	_, err := newConsumer(t, client.Properties{"bootstrap.servers": address, "default.api.timeout.ms": "300"}).EndOffsets(testContext(t), a0)
+	_, err := newConsumer(t, client.Properties{"bootstrap.servers": address, "default.api.timeout.ms": "300"}).EndOffsets(testwait.Context(t), a0)
 	errorIs(t, err, isTimeout, "a timeout")
 	admin, err := client.NewAdmin(client.Properties{"bootstrap.servers": address, "default.api.timeout.ms": "300"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer admin.Close()
-	_, err = admin.DescribeCluster(testContext(t))
+	_, err = admin.DescribeCluster(testwait.Context(t))
 	errorIs(t, err, isTimeout, "a timeout")
 }

@@ -12,13 +12,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 // The tests of this file also pass with the package client of release 0.1.
 
 func twoTopics(t *testing.T) *kafkatest.Node {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1), kafkatest.Topic("b", 1),
+	node := testnode.Start(t, kafkatest.Topic("a", 1), kafkatest.Topic("b", 1),
 		kafkatest.Config("group.consumer.min.heartbeat.interval.ms", "50"), kafkatest.Config("group.consumer.heartbeat.interval.ms", "50"))
 	write(t, node, "a", "a0", "a1", "a2")
 	write(t, node, "b", "b0", "b1", "b2")
@@ -28,7 +30,7 @@ func twoTopics(t *testing.T) *kafkatest.Node {
 // pollUntilAssigned polls until the assignment is the given one, and expects no records meanwhile.
 func pollUntilAssigned(t *testing.T, c *client.Consumer, want ...client.TopicPartition) {
 	t.Helper()
-	eventually(t, "the assignment", func() bool {
+	testwait.Until(t, "the assignment", func() bool {
 		pollNothing(t, c)
 		return slices.Equal(c.Assignment(), want)
 	})
@@ -91,7 +93,7 @@ func TestEngineLeavesTheGroup(t *testing.T) {
 	for _, protocol := range []string{"classic", "consumer"} {
 		t.Run(protocol, func(t *testing.T) {
 			t.Parallel()
-			ctx := testContext(t)
+			ctx := testwait.Context(t)
 			c := engineConsumer(t, node, protocol, "group.protocol", protocol)
 			noFailure(t, c.Subscribe([]string{"a"}, commitInRevoked(c)))
 			same(t, poll(t, c, 1), "a0")
@@ -121,7 +123,7 @@ func TestEngineLeavesTheGroupDuringAPoll(t *testing.T) {
 	noFailure(t, c.Subscribe([]string{"a"}, client.RebalanceListener{}))
 	same(t, poll(t, c, 3), "a0", "a1", "a2")
 	engine := engineOf(c)
-	ctx, cancel := context.WithCancel(testContext(t))
+	ctx, cancel := context.WithCancel(testwait.Context(t))
 	go func() {
 		defer cancel()
 		engine.LeaveGroup()
@@ -151,13 +153,13 @@ func TestEngineCommitsAreNotOvertaken(t *testing.T) {
 	noFailure(t, c.Subscribe([]string{"a"}, client.RebalanceListener{}))
 	same(t, poll(t, c, 3), "a0", "a1", "a2")
 	// The delay gives the later commit a chance; the result does not depend on it.
-	slow := kgo.PreCommitFnContext(testContext(t), func(*kmsg.OffsetCommitRequest) error {
+	slow := kgo.PreCommitFnContext(testwait.Context(t), func(*kmsg.OffsetCommitRequest) error {
 		time.Sleep(50 * time.Millisecond)
 		return nil
 	})
 	ended := make(chan struct{})
 	engineOf(c).CommitOffsets(slow, engineOffset(1), func(*kgo.Client, *kmsg.OffsetCommitRequest, *kmsg.OffsetCommitResponse, error) { close(ended) })
-	noFailure(t, c.CommitSync(testContext(t), nil))
+	noFailure(t, c.CommitSync(testwait.Context(t), nil))
 	<-ended
 	if at := committed(t, node, "g"); at["a-0"] != 3 {
 		t.Errorf("committed %v", at)
@@ -184,7 +186,7 @@ func TestEngineAddsAndRemovesPartitionsOfAnAssignment(t *testing.T) {
 
 	engine.AddConsumePartitions(map[string]map[int32]kgo.Offset{"a": {0: kgo.NewOffset().At(1)}})
 	same(t, poll(t, c, 1), "a1")
-	noFailure(t, c.CommitSync(testContext(t), nil))
+	noFailure(t, c.CommitSync(testwait.Context(t), nil))
 	if at := committed(t, node, "g"); len(at) != 1 || at["a-0"] != 2 || len(c.Assignment()) != 1 || len(c.Paused()) > 0 {
 		t.Errorf("committed %v, assigned %v, paused %v", at, c.Assignment(), c.Paused())
 	}
@@ -204,11 +206,11 @@ func TestEngineRefreshesMetadata(t *testing.T) {
 	c := engineConsumer(t, node, "g")
 	noFailure(t, c.SubscribePattern("a.*", client.RebalanceListener{}))
 	same(t, poll(t, c, 3), "a0", "a1", "a2")
-	noFailure(t, c.CommitSync(testContext(t), nil))
-	_, err := kadm.NewClient(engineOf(c)).CreateTopic(testContext(t), 1, 1, nil, "aa")
+	noFailure(t, c.CommitSync(testwait.Context(t), nil))
+	_, err := kadm.NewClient(engineOf(c)).CreateTopic(testwait.Context(t), 1, 1, nil, "aa")
 	noFailure(t, err)
 	engineOf(c).AddConsumeTopics("b") // a pattern takes no topics
-	eventually(t, "the new topic", func() bool {
+	testwait.Until(t, "the new topic", func() bool {
 		engineOf(c).ForceMetadataRefresh()
 		pollNothing(t, c)
 		return slices.Equal(c.Assignment(), []client.TopicPartition{a0, {Topic: "aa"}})
@@ -217,14 +219,14 @@ func TestEngineRefreshesMetadata(t *testing.T) {
 
 func TestEngineUpdatesFetchSizes(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	write(t, node, "a", "0")
 	c := engineConsumer(t, node, "g", "max.poll.records", "10", "fetch.max.bytes", "1", "max.partition.fetch.bytes", "1")
 	noFailure(t, c.Assign(a0))
 	same(t, poll(t, c, 1), "0")
 	engineOf(c).UpdateFetchMaxBytes(1<<20, 1<<20)
 	write(t, node, "a", "1")
-	eventually(t, "two batches in one response", func() bool {
+	testwait.Until(t, "two batches in one response", func() bool {
 		noFailure(t, c.Seek(a0, 0))
 		return len(poll(t, c, 1)) == 2
 	})

@@ -5,15 +5,16 @@ import (
 	"log/slog"
 	"maps"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/security/credentials/ca/catest"
 	"barnabas/internal/security/credentials/jaas"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -32,11 +33,11 @@ func engineConsumer(t *testing.T, node *kafkatest.Node, group string, pairs ...s
 
 func TestEngineActsOnTheConsumer(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	write(t, node, "a", "0", "1", "2", "3", "4", "5")
 	for _, protocol := range []string{"classic", "consumer"} {
 		t.Run(protocol, func(t *testing.T) {
-			ctx := testContext(t)
+			ctx := testwait.Context(t)
 			c := engineConsumer(t, node, protocol, "group.protocol", protocol)
 			noFailure(t, c.Subscribe([]string{"a"}, client.RebalanceListener{}))
 			same(t, poll(t, c, 2), "0", "1")
@@ -79,7 +80,7 @@ func TestEngineActsOnTheConsumer(t *testing.T) {
 // The second seek names the position that the partition had when it was revoked.
 func TestEngineSeeksInAListener(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	write(t, node, "a", "0", "1", "2", "3")
 	c := engineConsumer(t, node, "g")
 	next := int64(1)
@@ -96,14 +97,14 @@ func TestEngineSeeksInAListener(t *testing.T) {
 	same(t, poll(t, c, 1), "1")
 	noFailure(t, c.EnforceRebalance(""))
 	same(t, poll(t, c, 1), "2")
-	if offsets, err := c.Committed(testContext(t)); err != nil || offsets[a0].Offset != 1 || next != 3 {
+	if offsets, err := c.Committed(testwait.Context(t)); err != nil || offsets[a0].Offset != 1 || next != 3 {
 		t.Errorf("committed %v, %v, after %d assignments", offsets, err, next-1)
 	}
 }
 
 func TestEngineFollowsAnAssignmentAndARestart(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1), kafkatest.Topic("b", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1), kafkatest.Topic("b", 1))
 	write(t, node, "a", "0", "1", "2")
 	write(t, node, "b", "b")
 	c := engineConsumer(t, node, "g")
@@ -114,7 +115,7 @@ func TestEngineFollowsAnAssignmentAndARestart(t *testing.T) {
 	same(t, poll(t, c, 2), "0", "1")
 	engine.SetOffsets(engineOffset(0))
 	same(t, poll(t, c, 1), "0")
-	if engine.CommitUncommittedOffsets(testContext(t)) == nil {
+	if engine.CommitUncommittedOffsets(testwait.Context(t)) == nil {
 		t.Error("a client in no group has committed")
 	}
 
@@ -123,11 +124,11 @@ func TestEngineFollowsAnAssignmentAndARestart(t *testing.T) {
 	engine = engineOf(c)
 	noFailure(t, node.Stop(), node.Restart())
 	same(t, poll(t, c, 1), "1")
-	eventually(t, "a commit of the position", func() bool {
-		if engine.CommitUncommittedOffsets(testContext(t)) != nil {
+	testwait.Until(t, "a commit of the position", func() bool {
+		if engine.CommitUncommittedOffsets(testwait.Context(t)) != nil {
 			return false
 		}
-		offsets, err := c.Committed(testContext(t))
+		offsets, err := c.Committed(testwait.Context(t))
 		return err == nil && len(offsets) == 1 && offsets[a0].Offset == 2
 	})
 }
@@ -145,11 +146,11 @@ func TestEngineOverTLSWithSASL(t *testing.T) {
 	for key, value := range authority.Properties("node") {
 		options = append(options, kafkatest.Config(key, value))
 	}
-	properties := with(kafkatest.Start(t, options...), "security.protocol", "SASL_SSL", "sasl.mechanism", "PLAIN",
+	properties := with(testnode.Start(t, options...), "security.protocol", "SASL_SSL", "sasl.mechanism", "PLAIN",
 		"sasl.jaas.config", jaas.PlainModule+` required username=alice password=a;`,
 		"group.id", "g", "auto.offset.reset", "earliest", "enable.auto.commit", "false", "max.poll.records", "1")
 	maps.Copy(properties, authority.Properties("alice"))
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	c := newConsumer(t, properties)
 	a := &kgo.Record{Topic: "a", Value: []byte("a")}
 	b := &kgo.Record{Topic: "b", Value: []byte("b")}
@@ -179,26 +180,15 @@ func TestEngineHandsItsPositionToAnAssignment(t *testing.T) {
 	engineOf(c).AddConsumeTopics("a")
 	same(t, poll(t, c, 1), "a0")
 	noFailure(t, c.Assign(a0))
-	if position, err := c.Position(testContext(t), a0); err != nil || position != 1 {
+	if position, err := c.Position(testwait.Context(t), a0); err != nil || position != 1 {
 		t.Errorf("position %d, %v; a commit would skip records", position, err)
 	}
 	same(t, poll(t, c, 2), "a1", "a2")
 }
 
-type engineWarnings struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (w *engineWarnings) Write(line []byte) (int, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.text.Write(line)
-}
-
 func TestEngineWarnsOfCallsWithoutEffect(t *testing.T) {
 	t.Parallel()
-	var log engineWarnings
+	var log testwait.Log
 	c := openConsumer(t, with(twoTopics(t), "group.id", "g", "auto.offset.reset", "earliest", "enable.auto.commit", "false", "max.poll.records", "1"),
 		client.Logger(slog.New(slog.NewTextHandler(&log, nil))))
 	early := engineOf(c)
@@ -209,10 +199,10 @@ func TestEngineWarnsOfCallsWithoutEffect(t *testing.T) {
 	noFailure(t, c.Unsubscribe(), c.Subscribe([]string{"b"}, client.RebalanceListener{}))
 	early.PauseFetchTopics("b")
 	same(t, poll(t, c, 1), "b0")
-	noFailure(t, early.Ping(testContext(t)), c.Close())
+	noFailure(t, early.Ping(testwait.Context(t)), c.Close())
 	for _, warning := range []string{"BufferedFetchRecords", "use Seek", "use Assign", "call Engine again"} {
-		if n := strings.Count(log.text.String(), warning); n != 1 {
-			t.Errorf("%d warnings with %q:\n%s", n, warning, log.text.String())
+		if n := strings.Count(log.String(), warning); n != 1 {
+			t.Errorf("%d warnings with %q:\n%s", n, warning, log.String())
 		}
 	}
 }

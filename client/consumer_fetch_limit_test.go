@@ -6,7 +6,9 @@ import (
 	"testing"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/clientopt"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -21,23 +23,23 @@ func TestFetchMemoryBoundsDecodedRecordsAndLosesNone(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			address := kafkatest.Start(t, kafkatest.Topic("a", 1)).Addr()
+			address := testnode.Start(t, kafkatest.Topic("a", 1)).Addr()
 			producer := newProducer(t, client.Properties{"bootstrap.servers": address, "compression.type": compression,
 				"transactional.id": "writer", "linger.ms": "10000", "batch.size": "1000000"})
-			check(producer.InitTransactions(testContext(t)))
+			check(producer.InitTransactions(testwait.Context(t)))
 			var want []string
 			for batch := range batches {
 				check(producer.BeginTransaction())
 				var keys []string
 				for i := range batchRecords {
 					keys = append(keys, fmt.Sprint(batch, "-", i))
-					producer.Send(testContext(t), client.ProducerRecord{Topic: "a", Key: []byte(keys[i]), Value: []byte(strings.Repeat("x", valueBytes))}, nil)
+					producer.Send(testwait.Context(t), client.ProducerRecord{Topic: "a", Key: []byte(keys[i]), Value: []byte(strings.Repeat("x", valueBytes))}, nil)
 				}
-				check(producer.Flush(testContext(t)))
+				check(producer.Flush(testwait.Context(t)))
 				if batch%10 < 4 {
-					check(producer.AbortTransaction(testContext(t)))
+					check(producer.AbortTransaction(testwait.Context(t)))
 				} else {
-					check(producer.CommitTransaction(testContext(t)))
+					check(producer.CommitTransaction(testwait.Context(t)))
 					want = append(want, keys...)
 				}
 			}
@@ -48,7 +50,7 @@ func TestFetchMemoryBoundsDecodedRecordsAndLosesNone(t *testing.T) {
 			check(consumer.Assign(a0))
 			var got []string
 			for len(got) < len(want) {
-				records, err := consumer.Poll(testContext(t))
+				records, err := consumer.Poll(testwait.Context(t))
 				check(err)
 				if most := memory/(150+valueBytes) + batchRecords; records.Len() > most {
 					t.Fatalf("one fetch decoded %d records, want at most %d", records.Len(), most)

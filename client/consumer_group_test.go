@@ -12,21 +12,24 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 // quickGroups are broker settings with which groups react within milliseconds.
 func quickGroups(more ...kafkatest.Option) []kafkatest.Option {
 	return append(more, kafkatest.Config("group.consumer.min.heartbeat.interval.ms", "20"), kafkatest.Config("group.consumer.heartbeat.interval.ms", "20"),
-		kafkatest.Config("group.consumer.assignment.interval.ms", "0"), kafkatest.Config("offsets.topic.num.partitions", "1"))
+		kafkatest.Config("group.consumer.assignment.interval.ms", "0"), kafkatest.Config("offsets.topic.num.partitions", "1"),
+		kafkatest.Config("group.consumer.max.session.timeout.ms", longTimeoutMs), kafkatest.Config("group.consumer.session.timeout.ms", longTimeoutMs))
 }
 
 // withEachProtocol runs a test with the properties of a member of group g, for each protocol.
 func withEachProtocol(t *testing.T, test func(t *testing.T, member func(servers ...string) client.Properties)) {
 	t.Parallel()
 	for name, pairs := range map[string][]string{
-		"eager":       {"heartbeat.interval.ms", "20"},
-		"cooperative": {"heartbeat.interval.ms", "20", "partition.assignment.strategy", "org.apache.kafka.clients.consumer.CooperativeStickyAssignor"},
+		"eager":       {"session.timeout.ms", longTimeoutMs, "heartbeat.interval.ms", "20"},
+		"cooperative": {"session.timeout.ms", longTimeoutMs, "heartbeat.interval.ms", "20", "partition.assignment.strategy", "org.apache.kafka.clients.consumer.CooperativeStickyAssignor"},
 		"consumer":    {"group.protocol", "consumer"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -44,14 +47,14 @@ func owns(c *client.Consumer, n int) func() bool {
 
 func TestAutoCommitWhilePollWaits(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	writeTo(t, with(node), a0, "0", "1")
 	c := openConsumer(t, with(node, "group.id", "g", "auto.commit.interval.ms", "200"))
 	noFailure(t, c.Subscribe([]string{"a"}, client.RebalanceListener{}))
 	values := polling(t, c)
 	observer := openConsumer(t, with(node, "group.id", "g"))
 	pollUntil(t, "the offset is committed", func() bool {
-		offsets, err := observer.Committed(testContext(t), a0)
+		offsets, err := observer.Committed(testwait.Context(t), a0)
 		return err == nil && offsets[a0].Offset == 2
 	})
 	noFailure(t, c.Close())
@@ -63,7 +66,7 @@ func TestAutoCommitWhilePollWaits(t *testing.T) {
 func TestMembersComeAndGo(t *testing.T) {
 	withEachProtocol(t, func(t *testing.T, member func(...string) client.Properties) {
 		const partitions, rounds = 6, 6
-		node := kafkatest.Start(t, quickGroups(kafkatest.Topic("a", partitions))...)
+		node := testnode.Start(t, quickGroups(kafkatest.Topic("a", partitions))...)
 		var members []*client.Consumer
 		var read []string
 		for round := range rounds {
@@ -95,7 +98,7 @@ func TestMembersComeAndGo(t *testing.T) {
 				return balanced
 			}, members...)...)
 		}
-		for ctx := testContext(t); len(read) < 2*partitions*rounds; {
+		for ctx := testwait.Context(t); len(read) < 2*partitions*rounds; {
 			if ctx.Err() != nil {
 				t.Fatalf("read %d of %d records", len(read), 2*partitions*rounds)
 			}
@@ -111,7 +114,7 @@ func TestMembersComeAndGo(t *testing.T) {
 
 func TestATopicIsDeletedAndCreatedAgain(t *testing.T) {
 	withEachProtocol(t, func(t *testing.T, member func(...string) client.Properties) {
-		node := kafkatest.Start(t, quickGroups(kafkatest.Topic("a", 1), kafkatest.Topic("b", 1), kafkatest.Config("auto.create.topics.enable", "false"))...)
+		node := testnode.Start(t, quickGroups(kafkatest.Topic("a", 1), kafkatest.Topic("b", 1))...)
 		writeTo(t, with(node), a0, "0", "1", "2")
 		subscribed := openConsumer(t, member(node.Addr()))
 		assigned := openConsumer(t, with(node))
@@ -122,10 +125,10 @@ func TestATopicIsDeletedAndCreatedAgain(t *testing.T) {
 		}
 		expect("0", "1", "2")
 		admin := newAdmin(t, node)
-		noFailure(t, admin.DeleteTopics(testContext(t), "a"))
+		noFailure(t, admin.DeleteTopics(testwait.Context(t), "a"))
 		writeTo(t, with(node), b0, "b")
 		expect("b")
-		noFailure(t, admin.CreateTopics(testContext(t), client.NewTopic{Name: "a"}))
+		noFailure(t, admin.CreateTopics(testwait.Context(t), client.NewTopic{Name: "a"}))
 		writeTo(t, with(node), a0, "new")
 		expect("new")
 		noFailure(t, subscribed.Close())
@@ -134,14 +137,14 @@ func TestATopicIsDeletedAndCreatedAgain(t *testing.T) {
 
 func TestPatternsFindNewTopicsAndPartitions(t *testing.T) {
 	withEachProtocol(t, func(t *testing.T, member func(...string) client.Properties) {
-		node := kafkatest.Start(t, quickGroups(kafkatest.Topic("a", 1), kafkatest.Topic("x", 1))...)
+		node := testnode.Start(t, quickGroups(kafkatest.Topic("a", 1), kafkatest.Topic("x", 1))...)
 		c := openConsumer(t, and(member(node.Addr()), "metadata.max.age.ms", "20"))
 		noFailure(t, c.SubscribePattern("(?!x).*", client.RebalanceListener{}))
 		pollUntil(t, "a is assigned", owns(c, 1), c)
 		admin := newAdmin(t, node)
-		noFailure(t, admin.CreateTopics(testContext(t), client.NewTopic{Name: "b"}))
+		noFailure(t, admin.CreateTopics(testwait.Context(t), client.NewTopic{Name: "b"}))
 		pollUntil(t, "b is assigned", owns(c, 2), c)
-		noFailure(t, admin.CreatePartitions(testContext(t), "a", 2))
+		noFailure(t, admin.CreatePartitions(testwait.Context(t), "a", 2))
 		pollUntil(t, "a-1 is assigned", owns(c, 3), c)
 		noFailure(t, c.SubscribePattern("x|y", client.RebalanceListener{}))
 		pollUntil(t, "only x is assigned", func() bool { return fmt.Sprint(c.Assignment()) == "[x-0]" }, c)
@@ -150,7 +153,7 @@ func TestPatternsFindNewTopicsAndPartitions(t *testing.T) {
 
 func TestAnOverdueMemberLosesItsPartitions(t *testing.T) {
 	withEachProtocol(t, func(t *testing.T, member func(...string) client.Properties) {
-		node := kafkatest.Start(t, quickGroups(kafkatest.Topic("a", 1))...)
+		node := testnode.Start(t, quickGroups(kafkatest.Topic("a", 1))...)
 		writeTo(t, with(node), a0, "0", "1")
 		var h heard
 		slow := openConsumer(t, and(member(node.Addr()), "max.poll.interval.ms", "500", "max.poll.records", "1"))
@@ -158,10 +161,10 @@ func TestAnOverdueMemberLosesItsPartitions(t *testing.T) {
 		noFailure(t, slow.Subscribe([]string{"a"}, h.listener()), other.Subscribe([]string{"a"}, client.RebalanceListener{}))
 		same(t, poll(t, slow, 1), "0")
 		same(t, poll(t, other, 2), "0", "1")
-		failsWith(t, slow.CommitSync(testContext(t), nil), client.ErrCommitFailed)
+		failsWith(t, slow.CommitSync(testwait.Context(t), nil), client.ErrCommitFailed)
 		producer := newTransactional(t, node)
 		noFailure(t, producer.BeginTransaction())
-		failsWith(t, producer.SendOffsetsToTransaction(testContext(t), client.Offsets{a0: client.At(1)}, slow.GroupMetadata()), client.ErrCommitFailed)
+		failsWith(t, producer.SendOffsetsToTransaction(testwait.Context(t), client.Offsets{a0: client.At(1)}, slow.GroupMetadata()), client.ErrCommitFailed)
 		noFailure(t, other.Close())
 		writeTo(t, with(node), a0, "2")
 		same(t, poll(t, slow, 1), "2")
@@ -173,7 +176,7 @@ func TestAnOverdueMemberLosesItsPartitions(t *testing.T) {
 
 func TestCloseInGroupAndStaticMembers(t *testing.T) {
 	withEachProtocol(t, func(t *testing.T, member func(...string) client.Properties) {
-		node := kafkatest.Start(t, quickGroups(kafkatest.Topic("a", 1))...)
+		node := testnode.Start(t, quickGroups(kafkatest.Topic("a", 1))...)
 		admin := newAdmin(t, node)
 		run := func(want int, end func(*client.Consumer, context.Context) error, pairs ...string) {
 			t.Helper()
@@ -181,8 +184,8 @@ func TestCloseInGroupAndStaticMembers(t *testing.T) {
 			c := openConsumer(t, p)
 			noFailure(t, c.Subscribe([]string{"a"}, client.RebalanceListener{}))
 			pollUntil(t, "the partition is assigned", owns(c, 1), c)
-			noFailure(t, end(c, testContext(t)))
-			groups, err := admin.DescribeConsumerGroups(testContext(t), p["group.id"])
+			noFailure(t, end(c, testwait.Context(t)))
+			groups, err := admin.DescribeConsumerGroups(testwait.Context(t), p["group.id"])
 			if got := len(groups[p["group.id"]].Members); err != nil || got != want {
 				t.Fatalf("%v: %d members, want %d; %v", pairs, got, want, err)
 			}
@@ -197,7 +200,7 @@ func TestCloseInGroupAndStaticMembers(t *testing.T) {
 
 func TestASecondStaticMemberFencesTheFirst(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	p := with(node, "group.id", "g", "group.instance.id", "i", "heartbeat.interval.ms", "20")
 	first := openConsumer(t, p)
 	second := openConsumer(t, p)
@@ -206,7 +209,7 @@ func TestASecondStaticMemberFencesTheFirst(t *testing.T) {
 		pollUntil(t, "the partition is assigned", owns(c, 1), c)
 	}
 	for range 2 {
-		_, err := first.Poll(testContext(t))
+		_, err := first.Poll(testwait.Context(t))
 		failsWith(t, err, client.ErrFencedInstanceID)
 	}
 	if !owns(first, 0)() {
@@ -218,7 +221,7 @@ func TestASecondStaticMemberFencesTheFirst(t *testing.T) {
 func TestCustomAssignor(t *testing.T) {
 	t.Parallel()
 	for _, cooperative := range []bool{false, true} {
-		node := kafkatest.Start(t, kafkatest.Topic("a", 2))
+		node := testnode.Start(t, kafkatest.Topic("a", 2))
 		bids := []string{"2", "1"}
 		winners := []string{"", ""}
 		sawOwned := false
@@ -264,7 +267,7 @@ func TestCustomAssignor(t *testing.T) {
 
 func TestAssignorErrors(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	mine := errors.New("mine")
 	failure := mine
 	assignor := client.Assignor{Name: "x", Assign: func(_ map[string][]client.PartitionInfo, all []client.MemberSubscription) (map[string]client.MemberAssignment, error) {
@@ -272,7 +275,7 @@ func TestAssignorErrors(t *testing.T) {
 	}}
 	c := openConsumer(t, with(node, "group.id", "g"), client.Assignors(assignor))
 	noFailure(t, c.Subscribe([]string{"a"}, client.RebalanceListener{}))
-	_, err := c.Poll(testContext(t))
+	_, err := c.Poll(testwait.Context(t))
 	failsWith(t, err, mine)
 	failure = nil
 	pollUntil(t, "the next attempt succeeds", owns(c, 1), c)
@@ -290,7 +293,7 @@ func TestAssignorErrors(t *testing.T) {
 // its partitions, and can read committed offsets.
 func TestCoordinatorFailover(t *testing.T) {
 	withEachProtocol(t, func(t *testing.T, member func(...string) client.Properties) {
-		cluster := kafkatest.StartCluster(t, 3, quickGroups(kafkatest.Topic("a", 1))...)
+		cluster := testnode.StartCluster(t, 3, quickGroups(kafkatest.Topic("a", 1))...)
 		p := and(member(cluster.Addrs()...), "enable.auto.commit", "false")
 		writeTo(t, p, a0, "0")
 		var h heard
@@ -298,12 +301,12 @@ func TestCoordinatorFailover(t *testing.T) {
 		observer := openConsumer(t, p)
 		noFailure(t, c.Subscribe([]string{"a"}, h.listener()))
 		same(t, poll(t, c, 1), "0")
-		noFailure(t, c.CommitSync(testContext(t), nil))
-		_, err := observer.Committed(testContext(t), a0)
+		noFailure(t, c.CommitSync(testwait.Context(t), nil))
+		_, err := observer.Committed(testwait.Context(t), a0)
 		before := h.all()
 		id := c.GroupMetadata().MemberID
 		noFailure(t, err, cluster.Node(cluster.Leader("__consumer_offsets", 0)).Crash())
-		if offsets, err := observer.Committed(testContext(t), a0); err != nil || offsets[a0].Offset != 1 {
+		if offsets, err := observer.Committed(testwait.Context(t), a0); err != nil || offsets[a0].Offset != 1 {
 			t.Fatal(offsets, err)
 		}
 		writeTo(t, p, a0, "1")
@@ -323,7 +326,7 @@ func TestCoordinatorFailover(t *testing.T) {
 
 func TestAMemberKeepsItsPartitionsWhileTheCoordinatorIsDown(t *testing.T) {
 	withEachProtocol(t, func(t *testing.T, member func(...string) client.Properties) {
-		node := kafkatest.Start(t, quickGroups(kafkatest.Topic("a", 1))...)
+		node := testnode.Start(t, quickGroups(kafkatest.Topic("a", 1))...)
 		writeTo(t, with(node), a0, "0")
 		var h heard
 		var seen traffic
@@ -344,7 +347,7 @@ func TestAMemberKeepsItsPartitionsWhileTheCoordinatorIsDown(t *testing.T) {
 		same(t, pollUntil(t, "heartbeats are sent again", func() bool { return beats() >= enough }, c))
 		writeTo(t, with(node), a0, "1")
 		same(t, poll(t, c, 1), "1")
-		noFailure(t, c.CommitSync(testContext(t), nil))
+		noFailure(t, c.CommitSync(testwait.Context(t), nil))
 		if h.all() != before {
 			t.Errorf("the listener heard %s", h.all())
 		}
@@ -353,24 +356,24 @@ func TestAMemberKeepsItsPartitionsWhileTheCoordinatorIsDown(t *testing.T) {
 
 func TestALeaderlessPartitionDoesNotStopOthers(t *testing.T) {
 	t.Parallel()
-	cluster := kafkatest.StartCluster(t, 3, quickGroups()...)
+	cluster := testnode.StartCluster(t, 3, quickGroups()...)
 	p := client.Properties{"bootstrap.servers": strings.Join(cluster.Addrs(), ","), "retry.backoff.max.ms": "100"}
-	noFailure(t, quietAdmin(t, p).CreateTopics(testContext(t), client.NewTopic{Name: "a", Assignments: [][]int32{{1}, {2}}}))
+	noFailure(t, quietAdmin(t, p).CreateTopics(testwait.Context(t), client.NewTopic{Name: "a", Assignments: [][]int32{{1}, {2}}}))
 	writeTo(t, p, a0, "healthy")
 	writeTo(t, p, a1, "back")
 	first := openConsumer(t, and(p, "group.id", "first"))
-	_, err := first.Committed(testContext(t), a0) // creates the offsets topic while all nodes are up
+	_, err := first.Committed(testwait.Context(t), a0) // creates the offsets topic while all nodes are up
 	noFailure(t, err, cluster.Node(2).Stop())
 	consumers := []*client.Consumer{first, openConsumer(t, and(p, "group.id", "second", "group.protocol", "consumer")), openConsumer(t, p)}
 	noFailure(t, consumers[0].Subscribe([]string{"a"}, client.RebalanceListener{}), consumers[1].Subscribe([]string{"a"}, client.RebalanceListener{}),
-		consumers[2].Assign(a0, a1), consumers[2].SeekToBeginning(testContext(t)))
+		consumers[2].Assign(a0, a1), consumers[2].SeekToBeginning(testwait.Context(t)))
 	for _, c := range consumers {
 		same(t, poll(t, c, 1), "healthy")
 	}
-	if ends, err := first.EndOffsets(testContext(t), a0); err != nil || ends[a0] != 1 {
+	if ends, err := first.EndOffsets(testwait.Context(t), a0); err != nil || ends[a0] != 1 {
 		t.Error(ends, err)
 	}
-	ends, err := openConsumer(t, and(p, "default.api.timeout.ms", "2000")).EndOffsets(testContext(t), a0, a1)
+	ends, err := openConsumer(t, and(p, "default.api.timeout.ms", "2000")).EndOffsets(testwait.Context(t), a0, a1)
 	failsWith(t, err, client.ErrTimeout)
 	if len(ends) != 1 || ends[a0] != 1 || !strings.Contains(err.Error(), "a-1") {
 		t.Error(ends, err)
@@ -383,7 +386,7 @@ func TestALeaderlessPartitionDoesNotStopOthers(t *testing.T) {
 
 func TestFetchesFromTheReplicaInItsRack(t *testing.T) {
 	t.Parallel()
-	cluster := kafkatest.StartCluster(t, 2, kafkatest.NodeConfig(1, "broker.rack", "r1"), kafkatest.NodeConfig(2, "broker.rack", "r2"),
+	cluster := testnode.StartCluster(t, 2, kafkatest.NodeConfig(1, "broker.rack", "r1"), kafkatest.NodeConfig(2, "broker.rack", "r2"),
 		kafkatest.Config("replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector"), kafkatest.Topic("a", 1))
 	follower := 3 - cluster.Leader("a", 0)
 	p := client.Properties{"bootstrap.servers": strings.Join(cluster.Addrs(), ","), "client.rack": fmt.Sprint("r", follower)}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 )
 
 // stopAt loops over records until the one at an offset, and calls last with it.
@@ -27,7 +28,7 @@ type polled struct {
 }
 
 func (p polled) commit(offset int64) {
-	noFailure(p.t, p.CommitSync(testContext(p.t), client.Offsets{a0: client.At(offset)}))
+	noFailure(p.t, p.CommitSync(testwait.Context(p.t), client.Offsets{a0: client.At(offset)}))
 }
 
 var loops = map[string]struct {
@@ -41,7 +42,7 @@ var loops = map[string]struct {
 	"break":           {func(p polled) { stopAt(p.records, 1, func() {}) }, 2},
 	"seek in loop":    {func(p polled) { stopAt(p.records, 1, func() { noFailure(p.t, p.Seek(a0, 1)) }) }, 1},
 	"seek ahead":      {func(p polled) { stopAt(p.records, 1, func() { noFailure(p.t, p.Seek(a0, 4)) }) }, 4},
-	"seek to end":     {func(p polled) { stopAt(p.records, 1, func() { noFailure(p.t, p.SeekToEnd(testContext(p.t))) }) }, 4},
+	"seek to end":     {func(p polled) { stopAt(p.records, 1, func() { noFailure(p.t, p.SeekToEnd(testwait.Context(p.t))) }) }, 4},
 	"commit in loop":  {func(p polled) { stopAt(p.records, 1, func() { p.commit(1) }) }, 1},
 	"commit ahead":    {func(p polled) { stopAt(p.records, 1, func() { p.commit(3) }) }, 3},
 	"changed offsets": {changeOffsetsAndPanic, 0},
@@ -55,7 +56,7 @@ var loops = map[string]struct {
 		noFailure(p.t, err)
 	}, 4},
 	"cancelled poll after break": {func(p polled) {
-		ctx, cancel := context.WithCancel(testContext(p.t))
+		ctx, cancel := context.WithCancel(testwait.Context(p.t))
 		stopAt(p.records, 1, cancel)
 		_, err := p.Poll(ctx)
 		failsWith(p.t, err, context.Canceled)
@@ -91,7 +92,7 @@ func TestLastCommitCoversOnlyWhatTheLoopHasHandled(t *testing.T) {
 			t.Run(name+", "+endName, func(t *testing.T) {
 				consumer := openConsumer(t, with(node, "group.id", t.Name()))
 				noFailure(t, consumer.Subscribe([]string{"a"}, client.RebalanceListener{}))
-				records, err := consumer.Poll(testContext(t))
+				records, err := consumer.Poll(testwait.Context(t))
 				noFailure(t, err)
 				expectEqual(t, "polled records", records.Len(), 4)
 				func() {
@@ -114,10 +115,10 @@ func TestLastCommitLeavesOutAPartitionThatTheLoopHasNotReached(t *testing.T) {
 	consumer := openConsumer(t, with(node, "group.id", "g"))
 	noFailure(t, consumer.Assign(a0, a1))
 	var records client.Records
-	eventually(t, "one poll has both partitions", func() bool {
+	testwait.Until(t, "one poll has both partitions", func() bool {
 		noFailure(t, consumer.Seek(a0, 1), consumer.Seek(a1, 1))
 		var err error
-		records, err = consumer.Poll(testContext(t))
+		records, err = consumer.Poll(testwait.Context(t))
 		noFailure(t, err)
 		return records.Len() == 6
 	})

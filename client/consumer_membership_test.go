@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 )
 
 // memberOf subscribes a consumer with the given properties to topic a. It polls one record at a time,
@@ -29,7 +30,7 @@ func (p *tap) evict(consumer *client.Consumer, code *kerr.Error) {
 	p.t.Helper()
 	p.once(kmsg.Heartbeat, responding(func(r *kmsg.HeartbeatResponse) { r.ErrorCode = code.Code }))
 	p.once(kmsg.ConsumerGroupHeartbeat, responding(func(r *kmsg.ConsumerGroupHeartbeatResponse) { r.ErrorCode = code.Code }))
-	eventually(p.t, "commits fail", func() bool { return errors.Is(consumer.CommitSync(testContext(p.t), client.Offsets{}), code) })
+	testwait.Until(p.t, "commits fail", func() bool { return errors.Is(consumer.CommitSync(testwait.Context(p.t), client.Offsets{}), code) })
 }
 
 func TestAnEvictedMemberCommitsNothingAndStartsAgainFromTheCommittedOffset(t *testing.T) {
@@ -50,7 +51,7 @@ func TestAnEvictedMemberCommitsNothingAndStartsAgainFromTheCommittedOffset(t *te
 			identity := consumer.GroupMetadata()
 			p.evict(consumer, code)
 			expectEqual(t, "the identity for transactions", consumer.GroupMetadata(), identity)
-			failsWith(t, consumer.CommitSync(testContext(t), nil), client.ErrCommitFailed)
+			failsWith(t, consumer.CommitSync(testwait.Context(t), nil), client.ErrCommitFailed)
 			same(t, poll(t, consumer, 2), "0", "1")
 		}
 		p.evict(consumer, codes[0])
@@ -83,7 +84,7 @@ func TestAMemberThatIsEvictedWhileItJoinsLosesItsPartitions(t *testing.T) {
 func TestPartitionsChangeOwnersWithoutAGapOrARepetition(t *testing.T) {
 	withEachProtocol(t, func(t *testing.T, member func(...string) client.Properties) {
 		p := newTap(t, startWithRecords(t))
-		ctx := testContext(t)
+		ctx := testwait.Context(t)
 		properties := member(p.node.Addr())
 		writeTo(t, properties, a1, "0", "1", "2", "3")
 		var consumers []*client.Consumer
@@ -93,7 +94,7 @@ func TestPartitionsChangeOwnersWithoutAGapOrARepetition(t *testing.T) {
 		// but not processed when a partition moves.
 		readUntil := func(what string, limit int, holds func() bool) {
 			t.Helper()
-			eventually(t, what, func() bool {
+			testwait.Until(t, what, func() bool {
 				owners := 0
 				for _, c := range consumers {
 					if total >= limit {
@@ -165,7 +166,7 @@ func TestACommitInRevokedPrecedesTheLeaveAndItsErrorIsReturned(t *testing.T) {
 func TestEveryRequestOfAMemberCarriesItsWholeIdentity(t *testing.T) {
 	t.Parallel()
 	p := newTap(t, startWithRecords(t))
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	consumer := p.memberOf(with(p.node, "group.id", "g", "group.instance.id", "one", "heartbeat.interval.ms", "20"), client.RebalanceListener{})
 	release := p.hold(kmsg.JoinGroup)
 	_, err := consumer.TryPoll()
@@ -174,7 +175,7 @@ func TestEveryRequestOfAMemberCarriesItsWholeIdentity(t *testing.T) {
 	release()
 	poll(t, consumer, 1)
 	beats := len(sent[*kmsg.HeartbeatRequest](p))
-	eventually(t, "a heartbeat is sent", func() bool { return len(sent[*kmsg.HeartbeatRequest](p)) > beats+1 })
+	testwait.Until(t, "a heartbeat is sent", func() bool { return len(sent[*kmsg.HeartbeatRequest](p)) > beats+1 })
 	me := consumer.GroupMetadata()
 	producer := p.producer("transactional.id", "t")
 	noFailure(t, consumer.CommitSync(ctx, nil), producer.InitTransactions(ctx), producer.BeginTransaction(),

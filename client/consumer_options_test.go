@@ -10,15 +10,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 func TestEngineOptionsThatNameAGroupOrTopics(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1), kafkatest.Topic("b", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1), kafkatest.Topic("b", 1))
 	writeTo(t, with(node), a0, "0")
 	writeTo(t, with(node), b0, "other")
-	var log strings.Builder
+	var log testwait.Log
 	var seen traffic
 	c := openConsumer(t, with(node, "group.id", "property"), client.Logger(slog.New(slog.NewTextHandler(&log, nil))), seen.option(),
 		client.EngineOption(kgo.ConsumerGroup("option"), kgo.ConsumeTopics("b"), kgo.DisableAutoCommit(),
@@ -28,7 +30,7 @@ func TestEngineOptionsThatNameAGroupOrTopics(t *testing.T) {
 	}
 	noFailure(t, c.Subscribe([]string{"a"}, client.RebalanceListener{}))
 	same(t, poll(t, c, 1), "0")
-	noFailure(t, c.CommitSync(testContext(t), client.Offsets{a0: client.At(0)}), c.Close())
+	noFailure(t, c.CommitSync(testwait.Context(t), client.Offsets{a0: client.At(0)}), c.Close())
 	if offset, ok := committed(t, node, "option")["a-0"]; !ok || offset != 0 || seen.fetched.Load() != 1 {
 		t.Errorf("committed %v, %d records fetched", committed(t, node, "option"), seen.fetched.Load())
 	}
@@ -40,7 +42,7 @@ func TestEngineOptionsThatNameAGroupOrTopics(t *testing.T) {
 
 func TestPatternsInTheSyntaxOfPackageRegexp(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	writeTo(t, with(node), a0, "0")
 	for _, pattern := range []string{`[[:alpha:]]+`, `[^[:digit:]]`, `(?P<name>a)`, `\pL`, `(?U)a+`, `[a[]`, `[a&&]`} {
 		t.Run(pattern, func(t *testing.T) {
@@ -53,7 +55,7 @@ func TestPatternsInTheSyntaxOfPackageRegexp(t *testing.T) {
 
 func TestCommitAsyncInRevokedPrecedesTheRebalance(t *testing.T) {
 	withEachProtocol(t, func(t *testing.T, member func(...string) client.Properties) {
-		node := kafkatest.Start(t, quickGroups(kafkatest.Topic("a", 1), kafkatest.Topic("b", 1))...)
+		node := testnode.Start(t, quickGroups(kafkatest.Topic("a", 1), kafkatest.Topic("b", 1))...)
 		c := openConsumer(t, and(member(node.Addr()), "enable.auto.commit", "false"))
 		const commits = 50
 		var results []error
@@ -81,12 +83,12 @@ func (d *decompressed) OnFetchBatchRead(_ kgo.BrokerMetadata, _ string, _ int32,
 // A response of a few kilobytes holds an aborted and a committed transaction of 24 MB each.
 func TestAResponseIsDecompressedInParts(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
-	ctx := testContext(t)
-	producer := newProducer(t, with(node, "compression.type", "zstd", "transactional.id", "t"))
-	noFailure(t, producer.InitTransactions(ctx))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
+	producer := newProducer(t, with(node, "compression.type", "zstd", "transactional.id", "t", "transaction.timeout.ms", longTimeoutMs))
+	noFailure(t, producer.InitTransactions(testwait.Context(t)))
 	const records, size = 24, 1_000_000
 	for _, end := range []func(context.Context) error{producer.AbortTransaction, producer.CommitTransaction} {
+		ctx := testwait.Context(t)
 		noFailure(t, producer.BeginTransaction())
 		for range records {
 			producer.Send(ctx, client.ProducerRecord{Topic: "a", Value: make([]byte, size)}, nil)
@@ -98,7 +100,7 @@ func TestAResponseIsDecompressedInParts(t *testing.T) {
 		client.ReportProgress(), client.EngineOption(kgo.WithHooks(&read)))
 	noFailure(t, c.Assign(a0))
 	for next := int64(records + 1); next <= 2*records; {
-		polled, err := c.Poll(ctx)
+		polled, err := c.Poll(testwait.Context(t))
 		noFailure(t, err)
 		if polled.Len() > 17 {
 			t.Fatalf("one response yielded %d records of %d bytes", polled.Len(), size)

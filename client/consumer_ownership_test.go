@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -139,7 +141,7 @@ func TestAnAssignmentIsDroppedIfTheMemberIsEvictedDuringRevoked(t *testing.T) {
 }
 
 func TestADelayedCommitCarriesTheGenerationOfItsCall(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	c, err := NewConsumer(Properties{"bootstrap.servers": node.Addr(), "group.id": "g", "enable.auto.commit": "false"})
 	mustSucceed(t, err)
 	defer func() { mustSucceed(t, c.Close()) }()
@@ -150,7 +152,7 @@ func TestADelayedCommitCarriesTheGenerationOfItsCall(t *testing.T) {
 	}}))
 	join := func() GroupMetadata {
 		t.Helper()
-		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		ctx, cancel := context.WithCancel(testwait.Context(t))
 		defer cancel()
 		endPoll = cancel
 		if _, err := c.Poll(ctx); !errors.Is(err, context.Canceled) {

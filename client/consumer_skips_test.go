@@ -5,13 +5,15 @@ import (
 	"testing"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 func TestOffsetsOfADeletedTopicAreNotCommittedToItsSuccessor(t *testing.T) {
 	withEachProtocol(t, func(t *testing.T, member func(...string) client.Properties) {
-		node := kafkatest.Start(t, quickGroups(kafkatest.Topic("a", 1))...)
-		ctx := testContext(t)
+		node := testnode.Start(t, quickGroups(kafkatest.Topic("a", 1))...)
+		ctx := testwait.Context(t)
 		admin := newAdmin(t, node)
 		writeTo(t, with(node), a0, "old0", "old1")
 		c := openConsumer(t, and(member(node.Addr()), "enable.auto.commit", "false", "allow.auto.create.topics", "false"))
@@ -33,8 +35,8 @@ func TestOffsetsOfADeletedTopicAreNotCommittedToItsSuccessor(t *testing.T) {
 
 func TestOffsetsOfARecreatedTopicAreCommittedOnceItIsRead(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, quickGroups(kafkatest.Topic("a", 1))...)
-	ctx := testContext(t)
+	node := testnode.Start(t, quickGroups(kafkatest.Topic("a", 1))...)
+	ctx := testwait.Context(t)
 	admin := newAdmin(t, node)
 	writeTo(t, with(node), a0, "old0")
 	c := openConsumer(t, with(node, "group.id", "g", "enable.auto.commit", "false", "allow.auto.create.topics", "false"))
@@ -54,8 +56,8 @@ func TestOffsetsOfARecreatedTopicAreCommittedOnceItIsRead(t *testing.T) {
 func TestResetToTheLatestOffsetWarnsAboutSkippedRecords(t *testing.T) {
 	t.Parallel()
 	const warning = "auto.offset.reset=latest skips records"
-	node := kafkatest.Start(t, quickGroups(kafkatest.Topic("a", 1))...)
-	ctx := testContext(t)
+	node := testnode.Start(t, quickGroups(kafkatest.Topic("a", 1))...)
+	ctx := testwait.Context(t)
 	log := new(logBuffer)
 	c := openConsumer(t, with(node, "group.id", "g", "enable.auto.commit", "false", "auto.offset.reset", "latest", "metadata.max.age.ms", "20"), log.option())
 	startAt := func(tp client.TopicPartition, want int64, warnings int) {

@@ -5,13 +5,14 @@ import (
 	"testing"
 
 	"barnabas/client"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 // The coordinator gives a static member that restarts the assignment of its predecessor.
 func TestStaticMemberRestartsWithAnotherSubscription(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1), kafkatest.Topic("b", 1), kafkatest.Topic("c", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1), kafkatest.Topic("b", 1), kafkatest.Topic("c", 1))
 	for _, assignor := range []string{"RangeAssignor", "CooperativeStickyAssignor"} {
 		for _, role := range []string{"leader", "follower"} {
 			t.Run(assignor+" "+role, func(t *testing.T) {

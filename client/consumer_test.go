@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -28,7 +30,7 @@ func newConsumer(t testing.TB, p client.Properties) *client.Consumer {
 func poll(t testing.TB, consumer *client.Consumer, n int) (values []string) {
 	t.Helper()
 	for len(values) < n {
-		records, err := consumer.Poll(testContext(t))
+		records, err := consumer.Poll(testwait.Context(t))
 		if err != nil {
 			t.Fatalf("%v, so far %q", err, values)
 		}
@@ -42,7 +44,7 @@ func poll(t testing.TB, consumer *client.Consumer, n int) (values []string) {
 // pollNothing polls for a moment.
 func pollNothing(t testing.TB, consumer *client.Consumer) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(testContext(t), 50*time.Millisecond)
+	ctx, cancel := context.WithTimeout(testwait.Context(t), 50*time.Millisecond)
 	defer cancel()
 	records, err := consumer.Poll(ctx)
 	if records.Len() > 0 || !errors.Is(err, context.DeadlineExceeded) {
@@ -61,20 +63,20 @@ var a0 = client.TopicPartition{Topic: "a"}
 
 func TestPartitionsThatAreAssigned(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 2))
+	node := testnode.Start(t, kafkatest.Topic("a", 2))
 	write(t, node, "a", "0", "1", "2", "3", "4")
 	consumer := newConsumer(t, with(node, "auto.offset.reset", "earliest", "max.poll.records", "2"))
 	if err := consumer.Assign(a0); err != nil {
 		t.Fatal(err)
 	}
-	if at, err := consumer.Position(testContext(t), a0); at != 0 || err != nil {
+	if at, err := consumer.Position(testwait.Context(t), a0); at != 0 || err != nil {
 		t.Fatal(at, err)
 	}
-	records, err := consumer.Poll(testContext(t))
+	records, err := consumer.Poll(testwait.Context(t))
 	if err != nil || records.Len() != 2 {
 		t.Fatal(records.Len(), err)
 	}
-	if at, err := consumer.Position(testContext(t), a0); at != 2 || err != nil {
+	if at, err := consumer.Position(testwait.Context(t), a0); at != 2 || err != nil {
 		t.Fatal(at, err)
 	}
 	same(t, poll(t, consumer, 3), "2", "3", "4")
@@ -82,7 +84,7 @@ func TestPartitionsThatAreAssigned(t *testing.T) {
 		t.Fatal(err)
 	}
 	same(t, poll(t, consumer, 2), "3", "4")
-	if err := errors.Join(consumer.SeekToBeginning(testContext(t)), consumer.Pause(a0)); err != nil {
+	if err := errors.Join(consumer.SeekToBeginning(testwait.Context(t)), consumer.Pause(a0)); err != nil {
 		t.Fatal(err)
 	}
 	if paused := consumer.Paused(); !slices.Equal(paused, []client.TopicPartition{a0}) {
@@ -93,54 +95,54 @@ func TestPartitionsThatAreAssigned(t *testing.T) {
 		t.Fatal(err)
 	}
 	same(t, poll(t, consumer, 5), "0", "1", "2", "3", "4")
-	if err := consumer.SeekToEnd(testContext(t)); err != nil {
+	if err := consumer.SeekToEnd(testwait.Context(t)); err != nil {
 		t.Fatal(err)
 	}
 	write(t, node, "a", "5")
 	same(t, poll(t, consumer, 1), "5")
 	// Nothing is committed without a group.
-	errorIs(t, consumer.CommitSync(testContext(t), nil), func(err error) bool { return errors.Is(err, client.ErrIllegalState) }, "illegal state")
+	errorIs(t, consumer.CommitSync(testwait.Context(t), nil), func(err error) bool { return errors.Is(err, client.ErrIllegalState) }, "illegal state")
 	errorIs(t, consumer.Subscribe([]string{"a"}, client.RebalanceListener{}), func(err error) bool { return errors.Is(err, client.ErrIllegalState) }, "illegal state")
 	errorIs(t, consumer.Seek(client.TopicPartition{Topic: "a", Partition: 1}, 0), func(err error) bool { return errors.Is(err, client.ErrIllegalState) }, "illegal state")
 	if err := consumer.Unsubscribe(); err != nil {
 		t.Fatal(err)
 	}
-	_, err = consumer.Poll(testContext(t))
+	_, err = consumer.Poll(testwait.Context(t))
 	errorIs(t, err, func(err error) bool { return errors.Is(err, client.ErrIllegalState) }, "illegal state")
 }
 
 func TestOffsetsOfTimes(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, testnode.AutoCreateTopics(), kafkatest.Topic("a", 1))
 	producer := newProducer(t, with(node))
 	for i := range 3 {
-		if _, err := producer.SendSync(testContext(t), client.ProducerRecord{Topic: "a", Timestamp: time.UnixMilli(int64(1000 * (i + 1)))}); err != nil {
+		if _, err := producer.SendSync(testwait.Context(t), client.ProducerRecord{Topic: "a", Timestamp: time.UnixMilli(int64(1000 * (i + 1)))}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	consumer := newConsumer(t, with(node))
-	found, err := consumer.OffsetsForTimes(testContext(t), map[client.TopicPartition]time.Time{a0: time.UnixMilli(1500)})
+	found, err := consumer.OffsetsForTimes(testwait.Context(t), map[client.TopicPartition]time.Time{a0: time.UnixMilli(1500)})
 	if err != nil || found[a0].Offset != 1 || found[a0].Timestamp.UnixMilli() != 2000 {
 		t.Errorf("%v, %v", found, err)
 	}
-	if found, err = consumer.OffsetsForTimes(testContext(t), map[client.TopicPartition]time.Time{a0: time.UnixMilli(3001)}); err != nil || len(found) != 0 {
+	if found, err = consumer.OffsetsForTimes(testwait.Context(t), map[client.TopicPartition]time.Time{a0: time.UnixMilli(3001)}); err != nil || len(found) != 0 {
 		t.Errorf("%v, %v", found, err)
 	}
-	first, err := consumer.BeginningOffsets(testContext(t), a0)
-	last, err2 := consumer.EndOffsets(testContext(t), a0)
+	first, err := consumer.BeginningOffsets(testwait.Context(t), a0)
+	last, err2 := consumer.EndOffsets(testwait.Context(t), a0)
 	if err != nil || err2 != nil || first[a0] != 0 || last[a0] != 3 {
 		t.Errorf("%v %v, %v %v", first, last, err, err2)
 	}
-	_, err = consumer.EndOffsets(testContext(t), client.TopicPartition{Topic: "b"})
+	_, err = consumer.EndOffsets(testwait.Context(t), client.TopicPartition{Topic: "b"})
 	errorIs(t, err, func(err error) bool { return errors.Is(err, client.ErrUnknownTopic) }, "unknown topic")
 }
 
 func TestResets(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	producer := newProducer(t, with(node))
 	for _, ago := range []time.Duration{72 * time.Hour, 2 * time.Hour, 0} {
-		if _, err := producer.SendSync(testContext(t), client.ProducerRecord{Topic: "a", Timestamp: time.Now().Add(-ago), Value: []byte(ago.String())}); err != nil {
+		if _, err := producer.SendSync(testwait.Context(t), client.ProducerRecord{Topic: "a", Timestamp: time.Now().Add(-ago), Value: []byte(ago.String())}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -149,7 +151,7 @@ func TestResets(t *testing.T) {
 		if err := consumer.Assign(a0); err != nil {
 			t.Fatal(err)
 		}
-		if at, err := consumer.Position(testContext(t), a0); at != want || err != nil {
+		if at, err := consumer.Position(testwait.Context(t), a0); at != want || err != nil {
 			t.Errorf("%s begins at %d, want %d, %v", reset, at, want, err)
 		}
 	}
@@ -162,7 +164,7 @@ func TestResets(t *testing.T) {
 		if subscribe != nil {
 			t.Fatal(subscribe)
 		}
-		_, err := consumer.Poll(testContext(t))
+		_, err := consumer.Poll(testwait.Context(t))
 		errorIs(t, err, func(err error) bool { return errors.Is(err, client.ErrNoOffset) }, "no offset in group "+group)
 		if err := consumer.Seek(a0, 2); err != nil {
 			t.Fatal(err)
@@ -171,7 +173,7 @@ func TestResets(t *testing.T) {
 		if err := consumer.Seek(a0, 100); err != nil {
 			t.Fatal(err)
 		}
-		_, err = consumer.Poll(testContext(t))
+		_, err = consumer.Poll(testwait.Context(t))
 		errorIs(t, err, func(err error) bool { return errors.Is(err, client.ErrOffsetOutOfRange) }, "out of range")
 	}
 	for _, wrong := range []string{"by_duration:1d", "by_duration:-PT1H", "by_duration:PT", "by_duration:", "sometime"} {
@@ -209,7 +211,7 @@ func (h *heard) all() string {
 func committed(t testing.TB, node *kafkatest.Node, group string) map[string]int64 {
 	t.Helper()
 	consumer := newConsumer(t, with(node, "group.id", group))
-	offsets, err := consumer.Committed(testContext(t))
+	offsets, err := consumer.Committed(testwait.Context(t))
 	if err := errors.Join(err, consumer.Close()); err != nil {
 		t.Fatal(err)
 	}
@@ -222,7 +224,7 @@ func committed(t testing.TB, node *kafkatest.Node, group string) map[string]int6
 
 func TestAMemberReadsAndCommits(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	write(t, node, "a", "0", "1", "2")
 	var h heard
 	properties := with(node, "group.id", "g", "auto.offset.reset", "earliest", "enable.auto.commit", "false")
@@ -240,14 +242,14 @@ func TestAMemberReadsAndCommits(t *testing.T) {
 	if m := consumer.GroupMetadata(); m.GroupID != "g" || m.MemberID == "" || m.GenerationID < 1 {
 		t.Errorf("%+v", m)
 	}
-	if err := consumer.CommitSync(testContext(t), client.Offsets{a0: {Offset: 2, Metadata: "half"}}); err != nil {
+	if err := consumer.CommitSync(testwait.Context(t), client.Offsets{a0: {Offset: 2, Metadata: "half"}}); err != nil {
 		t.Fatal(err)
 	}
-	offsets, err := consumer.Committed(testContext(t), a0)
+	offsets, err := consumer.Committed(testwait.Context(t), a0)
 	if err != nil || offsets[a0].Offset != 2 || offsets[a0].Metadata != "half" {
 		t.Errorf("%v, %v", offsets, err)
 	}
-	if err := consumer.Rewind(testContext(t)); err != nil {
+	if err := consumer.Rewind(testwait.Context(t)); err != nil {
 		t.Fatal(err)
 	}
 	same(t, poll(t, consumer, 1), "2")
@@ -262,7 +264,7 @@ func TestAMemberReadsAndCommits(t *testing.T) {
 	if at := committed(t, node, "g"); at["a-0"] != 3 {
 		t.Error(at)
 	}
-	_, err = consumer.Poll(testContext(t))
+	_, err = consumer.Poll(testwait.Context(t))
 	errorIs(t, err, func(err error) bool { return errors.Is(err, client.ErrClosed) }, "closed")
 }
 
@@ -271,7 +273,7 @@ func TestAMemberReadsAndCommits(t *testing.T) {
 func TestOffsetsAreCommittedByThemselves(t *testing.T) {
 	t.Parallel()
 	for _, manual := range []bool{false, true} {
-		node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+		node := testnode.Start(t, kafkatest.Topic("a", 1))
 		write(t, node, "a", "0", "1", "2")
 		consumer := newConsumer(t, with(node, "group.id", "g", "auto.offset.reset", "earliest", "auto.commit.interval.ms", "1", "max.poll.records", "1"))
 		begin := func() error { return consumer.Subscribe([]string{"a"}, client.RebalanceListener{}) }
@@ -282,10 +284,10 @@ func TestOffsetsAreCommittedByThemselves(t *testing.T) {
 			t.Fatal(err)
 		}
 		same(t, poll(t, consumer, 1), "0")
-		eventually(t, "an automatic commit is due", consumer.AutoCommitIsDue)
+		testwait.Until(t, "an automatic commit is due", consumer.AutoCommitIsDue)
 		same(t, poll(t, consumer, 1), "1")
 		// The Poll that returned 1 has had 0 committed, and 1 is not.
-		eventually(t, "that commit has ended", consumer.AutoCommitIsDue)
+		testwait.Until(t, "that commit has ended", consumer.AutoCommitIsDue)
 		if at := committed(t, node, "g"); at["a-0"] != 1 {
 			t.Errorf("manual %v: %v", manual, at)
 		}
@@ -302,7 +304,7 @@ func TestOffsetsAreCommittedByThemselves(t *testing.T) {
 // if it has read nothing.
 func TestTheEndIsCommitted(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	write(t, node, "a", "0", "1", "2")
 	assigned := make(chan bool, 1)
 	listener := client.RebalanceListener{Assigned: func(context.Context, []client.TopicPartition) error { assigned <- true; return nil }}
@@ -310,15 +312,15 @@ func TestTheEndIsCommitted(t *testing.T) {
 	if err := consumer.Subscribe([]string{"a"}, listener); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the partition is assigned", func() bool {
+	testwait.Until(t, "the partition is assigned", func() bool {
 		pollNothing(t, consumer)
 		return len(assigned) > 0
 	})
-	eventually(t, "the end is committed", func() bool {
-		if at, err := consumer.Position(testContext(t), a0); err != nil || at != 3 {
+	testwait.Until(t, "the end is committed", func() bool {
+		if at, err := consumer.Position(testwait.Context(t), a0); err != nil || at != 3 {
 			t.Fatal(at, err)
 		}
-		if err := consumer.CommitSync(testContext(t), nil); err != nil {
+		if err := consumer.CommitSync(testwait.Context(t), nil); err != nil {
 			t.Fatal(err)
 		}
 		if at := committed(t, node, "g"); at["a-0"] == 3 {
@@ -340,7 +342,7 @@ func TestTheEndIsCommitted(t *testing.T) {
 
 func TestAListenerSeeks(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	write(t, node, "a", "0", "1", "2")
 	consumer := newConsumer(t, with(node, "group.id", "g", "auto.offset.reset", "none"))
 	err := consumer.Subscribe([]string{"a"}, client.RebalanceListener{Assigned: func(context.Context, []client.TopicPartition) error {
@@ -354,14 +356,14 @@ func TestAListenerSeeks(t *testing.T) {
 
 func TestAListenersErrorEndsPoll(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	consumer := newConsumer(t, with(node, "group.id", "g"))
 	mine := errors.New("mine")
 	err := consumer.Subscribe([]string{"a"}, client.RebalanceListener{Assigned: func(context.Context, []client.TopicPartition) error { return mine }})
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, err = consumer.Poll(testContext(t))
+	_, err = consumer.Poll(testwait.Context(t))
 	errorIs(t, err, func(err error) bool { return errors.Is(err, mine) }, "the listener's")
 }
 
@@ -369,8 +371,8 @@ func TestPartitionsMoveInPollAlone(t *testing.T) {
 	t.Parallel()
 	for _, strategy := range []string{"Range", "CooperativeSticky"} {
 		t.Run(strategy, func(t *testing.T) {
-			node := kafkatest.Start(t, kafkatest.Topic("a", 2))
-			properties := with(node, "group.id", "g", "auto.offset.reset", "earliest", "heartbeat.interval.ms", "50",
+			node := testnode.Start(t, kafkatest.Topic("a", 2))
+			properties := with(node, "group.id", "g", "auto.offset.reset", "earliest", "heartbeat.interval.ms", "50", "session.timeout.ms", longTimeoutMs,
 				"partition.assignment.strategy", "org.apache.kafka.clients.consumer."+strategy+"Assignor")
 			var one, two heard
 			first, second := newConsumer(t, properties), newConsumer(t, properties)
@@ -378,7 +380,7 @@ func TestPartitionsMoveInPollAlone(t *testing.T) {
 				t.Fatal(err)
 			}
 			turns := func(until func() bool, consumers ...*client.Consumer) {
-				for ctx := testContext(t); !until(); {
+				for ctx := testwait.Context(t); !until(); {
 					if ctx.Err() != nil {
 						t.Fatalf("one heard %s, two %s", one.all(), two.all())
 					}
@@ -404,25 +406,22 @@ func TestPartitionsMoveInPollAlone(t *testing.T) {
 
 func TestWhoDoesNotPollIsOut(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	write(t, node, "a", "0")
 	var h heard
-	consumer := newConsumer(t, with(node, "group.id", "g", "auto.offset.reset", "earliest", "max.poll.interval.ms", "300", "enable.auto.commit", "false"))
+	consumer := newConsumer(t, with(node, "group.id", "g", "auto.offset.reset", "earliest", "max.poll.interval.ms", "300", "enable.auto.commit", "false",
+		"session.timeout.ms", longTimeoutMs))
 	if err := consumer.Subscribe([]string{"a"}, h.listener()); err != nil {
 		t.Fatal(err)
 	}
 	same(t, poll(t, consumer, 1), "0")
 	admin := newAdmin(t, node)
-	for ctx := testContext(t); ; {
-		groups, err := admin.DescribeConsumerGroups(ctx, "g")
-		if err != nil {
-			t.Fatal(err)
-		}
-		if len(groups["g"].Members) == 0 {
-			break
-		}
-	}
-	errorIs(t, consumer.CommitSync(testContext(t), nil), func(err error) bool { return errors.Is(err, client.ErrCommitFailed) }, "a failed commit")
+	testwait.Equal(t, "the number of members", 0, func() int {
+		groups, err := admin.DescribeConsumerGroups(testwait.Context(t), "g")
+		noFailure(t, err)
+		return len(groups["g"].Members)
+	})
+	errorIs(t, consumer.CommitSync(testwait.Context(t), nil), func(err error) bool { return errors.Is(err, client.ErrCommitFailed) }, "a failed commit")
 	if h.all() != "assigned[a-0]" {
 		t.Errorf("outside of Poll: %s", h.all())
 	}
@@ -434,7 +433,7 @@ func TestWhoDoesNotPollIsOut(t *testing.T) {
 
 func TestSubscriptionsChange(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1), kafkatest.Topic("b1", 1), kafkatest.Topic("b2", 1), kafkatest.Topic("xb1", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1), kafkatest.Topic("b1", 1), kafkatest.Topic("b2", 1), kafkatest.Topic("xb1", 1))
 	for _, topic := range []string{"a", "b1", "b2", "xb1"} {
 		write(t, node, topic, topic)
 	}
@@ -463,7 +462,7 @@ func TestSubscriptionsChange(t *testing.T) {
 // committed nothing yet.
 func TestRewindLosesNothing(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	write(t, node, "a", "0")
 	for _, group := range []string{"", "g"} {
 		consumer := newConsumer(t, with(node, "group.id", group, "enable.auto.commit", "false"))
@@ -474,12 +473,12 @@ func TestRewindLosesNothing(t *testing.T) {
 		if begin != nil {
 			t.Fatal(begin)
 		}
-		for at := int64(-1); at < 1; at, _ = consumer.Position(testContext(t), a0) {
+		for at := int64(-1); at < 1; at, _ = consumer.Position(testwait.Context(t), a0) {
 			pollNothing(t, consumer)
 		}
 		write(t, node, "a", "1", "2")
 		same(t, poll(t, consumer, 2), "1", "2")
-		if err := consumer.Rewind(testContext(t)); err != nil {
+		if err := consumer.Rewind(testwait.Context(t)); err != nil {
 			t.Fatal(err)
 		}
 		same(t, poll(t, consumer, 2), "1", "2")
@@ -489,7 +488,7 @@ func TestRewindLosesNothing(t *testing.T) {
 // TestWhatIsHandedOverMayChange afterwards: properties, and offsets of CommitAsync.
 func TestWhatIsHandedOverMayChange(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	write(t, node, "a", "0")
 	properties := with(node, "group.id", "g", "auto.offset.reset", "earliest", "enable.auto.commit", "false")
 	consumer := newConsumer(t, properties)
@@ -513,13 +512,13 @@ func TestWhatIsHandedOverMayChange(t *testing.T) {
 
 // TestPositionSettles where the next Poll reads, even if records come in between.
 func TestPositionSettles(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	write(t, node, "a", "0")
 	consumer := newConsumer(t, with(node))
 	if err := consumer.Assign(a0); err != nil {
 		t.Fatal(err)
 	}
-	if at, err := consumer.Position(testContext(t), a0); at != 1 || err != nil {
+	if at, err := consumer.Position(testwait.Context(t), a0); at != 1 || err != nil {
 		t.Fatal(at, err)
 	}
 	write(t, node, "a", "1")

@@ -8,9 +8,10 @@ import (
 	"strconv"
 	"sync"
 	"testing"
-	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -79,16 +80,16 @@ func TestEachRecordIsCopiedOnce(t *testing.T) {
 	const partitions, each = 3, 100
 	for _, protocol := range []string{"classic", "consumer"} {
 		t.Run(protocol, func(t *testing.T) {
-			node := kafkatest.Start(t, kafkatest.Topic("a", partitions), kafkatest.Topic("b", partitions),
+			node := testnode.Start(t, kafkatest.Topic("a", partitions), kafkatest.Topic("b", partitions),
 				kafkatest.Config("group.consumer.heartbeat.interval.ms", "50"), kafkatest.Config("group.consumer.min.heartbeat.interval.ms", "50"))
 			producer := newProducer(t, with(node))
 			for i := range partitions * each {
-				producer.Send(testContext(t), client.ProducerRecord{Topic: "a", Partition: new(int32(i % partitions)), Value: fmt.Append(nil, i/partitions)}, nil)
+				producer.Send(testwait.Context(t), client.ProducerRecord{Topic: "a", Partition: new(int32(i % partitions)), Value: fmt.Append(nil, i/partitions)}, nil)
 			}
 			if err := producer.Close(); err != nil {
 				t.Fatal(err)
 			}
-			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+			ctx, cancel := context.WithCancel(testwait.Context(t))
 			defer cancel()
 			var all sync.WaitGroup
 			for i := range 3 {

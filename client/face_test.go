@@ -10,6 +10,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/testrun"
+	"barnabas/internal/base/testwait"
 	"barnabas/kafkatest"
 )
 
@@ -19,19 +20,18 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("github.com/dlclark/regexp2/v2.runClock"))
 }
 
-// patience bounds what a test waits for.
-const patience = 30 * time.Second
+// longTimeoutMs is longer than any wait of a test. With it, the expiry of a session, a lock or a
+// transaction cannot stand in for a request that the client has failed to send.
+const longTimeoutMs = "600000"
 
-func testContext(t testing.TB) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+// maxLinger is the greatest linger.ms that franz-go accepts.
+const maxLinger = time.Minute
+
+// beforeMaxLinger returns a context that ends before a batch has lingered for maxLinger.
+func beforeMaxLinger(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), maxLinger-5*time.Second)
 	t.Cleanup(cancel)
 	return ctx
-}
-
-// eventually waits until a condition holds. All attempts share one deadline.
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	pollUntil(t, what, holds)
 }
 
 // with are properties of a client of the node.
@@ -58,7 +58,7 @@ func write(t testing.TB, node *kafkatest.Node, topic string, values ...string) {
 	t.Helper()
 	producer := newProducer(t, with(node))
 	for i, v := range values {
-		producer.Send(testContext(t), client.ProducerRecord{Topic: topic, Partition: new(int32(0)), Key: []byte(fmt.Sprint(i)), Value: []byte(v)}, nil)
+		producer.Send(testwait.Context(t), client.ProducerRecord{Topic: topic, Partition: new(int32(0)), Key: []byte(fmt.Sprint(i)), Value: []byte(v)}, nil)
 	}
 	if err := producer.Close(); err != nil {
 		t.Fatal(err)

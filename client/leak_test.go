@@ -7,9 +7,10 @@ import (
 	"runtime"
 	"strings"
 	"testing"
-	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -28,7 +29,7 @@ func clientGoroutines() (stacks []string) {
 // TestNothingIsLeftAfterClose of any type, however it was used. The node is in this process,
 // and has no goroutines of a client.
 func TestNothingIsLeftAfterClose(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	write(t, node, "a", "0")
 	consume := func(begin func(*client.Consumer) error, pairs ...string) func() error {
 		return func() error {
@@ -39,7 +40,7 @@ func TestNothingIsLeftAfterClose(t *testing.T) {
 			if err := begin(consumer); err != nil {
 				return err
 			}
-			_, err = consumer.Poll(testContext(t))
+			_, err = consumer.Poll(testwait.Context(t))
 			consumer.CommitAsync(nil, nil)
 			return errors.Join(err, consumer.Close(), consumer.Close())
 		}
@@ -88,11 +89,7 @@ func TestNothingIsLeftAfterClose(t *testing.T) {
 				t.Fatal(err)
 			}
 			// The engine's goroutines end a moment after its Close.
-			for ctx := testContext(t); len(clientGoroutines()) > 0; time.Sleep(time.Millisecond) {
-				if ctx.Err() != nil {
-					t.Fatalf("left:\n%s", strings.Join(clientGoroutines(), "\n\n"))
-				}
-			}
+			testwait.Equal(t, "the goroutines of clients", "", func() string { return strings.Join(clientGoroutines(), "\n\n") })
 		})
 	}
 }

@@ -1,7 +1,7 @@
 //nolint:errcheck // the snippets defer Close, as programs do
 package client_test
 
-// This file holds the Go snippets of docs/clients, and runs them.
+// This file holds the Go snippets of docs/clients, and runs them on nodes with the defaults that users get.
 
 import (
 	"bytes"
@@ -20,6 +20,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/kafkatest"
 )
 
@@ -63,7 +64,7 @@ func succeed(t *testing.T, err error) {
 func TestManualProduceAndConsume(t *testing.T) {
 	t.Parallel()
 	address := kafkatest.Start(t, kafkatest.Topic("orders", 1)).Addr()
-	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+	ctx, stop := context.WithCancel(testwait.Context(t))
 	defer stop()
 	id := []byte("ann")
 	order := []byte("apples")
@@ -122,7 +123,7 @@ func TestManualConsumerResumesAtTheRecordThatFailed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			address := kafkatest.Start(t, kafkatest.Topic("orders", 1)).Addr()
-			ctx := testContext(t)
+			ctx := testwait.Context(t)
 			fill(ctx, client.Properties{"bootstrap.servers": address}, "orders", "apples", "pears", "plums")
 			func() {
 				defer func() { _ = recover() }()
@@ -217,7 +218,7 @@ func TestManualAssignor(t *testing.T) {
 func TestManualTransactions(t *testing.T) {
 	t.Parallel()
 	properties := client.Properties{"bootstrap.servers": kafkatest.Start(t, kafkatest.Topic("orders", 1), kafkatest.Topic("bills", 1)).Addr()}
-	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+	ctx, stop := context.WithCancel(testwait.Context(t))
 	defer stop()
 	fill(ctx, properties, "orders", "apples", "pears")
 	consumer, err := client.NewConsumer(and(properties, "group.id", "billing", "auto.offset.reset", "earliest",
@@ -321,7 +322,7 @@ func TestManualAccess(t *testing.T) {
 	node := kafkatest.Start(t, kafkatest.Config("super.users", "User:ANONYMOUS"),
 		kafkatest.Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"))
 	admin := openAdmin(t, with(node))
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	const password = "correct-horse"
 	err := admin.AlterUserSCRAMCredentials(ctx, client.SetSCRAMPassword("bob", client.SCRAMCredential{Mechanism: "SCRAM-SHA-256"}, password))
 	succeed(t, err)
@@ -379,7 +380,7 @@ func TestManualShareConsumer(t *testing.T) {
 	node := shareNode(t)
 	address := node.Addr()
 	fillQueue(t, node, "jobs", "workers", 1)
-	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+	ctx, stop := context.WithCancel(testwait.Context(t))
 	defer stop()
 	attempts := 0
 	process := func(*client.Record) error {

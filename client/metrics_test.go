@@ -2,17 +2,20 @@ package client_test
 
 import (
 	"errors"
+	"fmt"
 	"sync"
 	"testing"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 func TestMetricsHooksOfAllClients(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
-	ctx := testContext(t)
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
+	ctx := testwait.Context(t)
 	var mu sync.Mutex
 	requests := map[string]int{}
 	connections := 0
@@ -58,18 +61,17 @@ func TestMetricsHooksOfAllClients(t *testing.T) {
 		t.Fatal(err)
 	}
 	for range 2 { // written and fetched
-		select {
-		case m := <-batches:
-			if m.Topic != "a" || m.Records != 1 || m.Bytes < 100 {
-				t.Errorf("%+v", m)
-			}
-		case <-ctx.Done():
-			t.Fatal("a batch was not reported")
+		m := testwait.Receive(t, "the report of a batch", batches)
+		if m.Topic != "a" || m.Records != 1 || m.Bytes < 100 {
+			t.Errorf("%+v", m)
 		}
 	}
-	mu.Lock()
-	defer mu.Unlock()
-	if connections < 3 || requests["Produce"] == 0 || requests["Fetch"] == 0 || requests["CreateTopics"] == 0 {
-		t.Errorf("%d connections, requests %v", connections, requests)
-	}
+	testwait.NoError(t, "the connections and requests of all clients", func() error {
+		mu.Lock()
+		defer mu.Unlock()
+		if connections < 3 || requests["Produce"] == 0 || requests["Fetch"] == 0 || requests["CreateTopics"] == 0 {
+			return fmt.Errorf("%d connections, requests %v", connections, requests)
+		}
+		return nil
+	})
 }

@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -22,7 +24,7 @@ var b1 = client.TopicPartition{Topic: "b", Partition: 1}
 // startWithRecords starts a node with the topics a and b of two partitions each. Partition a-0 has
 // the values 0 to 3.
 func startWithRecords(t *testing.T) *kafkatest.Node {
-	node := kafkatest.Start(t, quickGroups(kafkatest.Topic("a", 2), kafkatest.Topic("b", 2))...)
+	node := testnode.Start(t, quickGroups(kafkatest.Topic("a", 2), kafkatest.Topic("b", 2))...)
 	write(t, node, "a", "0", "1", "2", "3")
 	return node
 }
@@ -37,7 +39,7 @@ func expectEqual(t *testing.T, what string, got, want any) {
 // committers are all ways to commit offsets to a group without members.
 var committers = map[string]func(p *tap, group string, offsets client.Offsets) error{
 	"CommitSync": func(p *tap, group string, offsets client.Offsets) error {
-		return p.consumer("group.id", group).CommitSync(testContext(p.t), offsets)
+		return p.consumer("group.id", group).CommitSync(testwait.Context(p.t), offsets)
 	},
 	"CommitAsync": func(p *tap, group string, offsets client.Offsets) error {
 		result := errors.New("the callback did not run")
@@ -47,10 +49,10 @@ var committers = map[string]func(p *tap, group string, offsets client.Offsets) e
 		return result
 	},
 	"Admin": func(p *tap, group string, offsets client.Offsets) error {
-		return p.admin().AlterConsumerGroupOffsets(testContext(p.t), group, offsets)
+		return p.admin().AlterConsumerGroupOffsets(testwait.Context(p.t), group, offsets)
 	},
 	"Transaction": func(p *tap, group string, offsets client.Offsets) error {
-		ctx := testContext(p.t)
+		ctx := testwait.Context(p.t)
 		producer := p.producer("transactional.id", group)
 		noFailure(p.t, producer.InitTransactions(ctx))
 		return producer.InTransaction(ctx, func() error {
@@ -74,11 +76,11 @@ func TestOffsetsAreStoredWholeAndEveryRejectionIsReported(t *testing.T) {
 		consumer := p.consumer("group.id", name)
 		// Only a read that names the partitions waits for a transaction's markers, so it comes first.
 		for _, named := range [][]client.TopicPartition{{a0, a1, b0, b1}, nil} {
-			got, err := consumer.Committed(testContext(t), named...)
+			got, err := consumer.Committed(testwait.Context(t), named...)
 			noFailure(t, err)
 			expectEqual(t, name+", read by Committed", got, offsets)
 		}
-		got, err := p.admin().ListConsumerGroupOffsets(testContext(t), name)
+		got, err := p.admin().ListConsumerGroupOffsets(testwait.Context(t), name)
 		noFailure(t, err)
 		expectEqual(t, name+", read by Admin", got, offsets)
 
@@ -88,7 +90,7 @@ func TestOffsetsAreStoredWholeAndEveryRejectionIsReported(t *testing.T) {
 			failsWith(t, commit(p, name, some), kerr.OffsetMetadataTooLarge)
 		}
 	}
-	failsWith(t, p.consumer("group.id", "g").CommitSync(testContext(t), client.Offsets{a0: client.At(-1)}), client.ErrIllegalState)
+	failsWith(t, p.consumer("group.id", "g").CommitSync(testwait.Context(t), client.Offsets{a0: client.At(-1)}), client.ErrIllegalState)
 }
 
 // rejectCommit responds to a commit with an error for its first partition.
@@ -101,7 +103,7 @@ func rejectCommit(err *kerr.Error) tapHandler {
 func TestARetriedCommitNeverOverwritesALaterOne(t *testing.T) {
 	t.Parallel()
 	p := newTap(t, startWithRecords(t))
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	consumer := p.consumer("group.id", "g")
 	noFailure(t, consumer.CommitSync(ctx, client.Offsets{a0: client.At(0)}))
 	p.once(kmsg.OffsetCommit, func(request kmsg.Request, forward func() kmsg.Response) kmsg.Response {
@@ -142,7 +144,7 @@ func TestAutoCommitCoversAPartitionThatIsGivenUp(t *testing.T) {
 	consumer := p.consumer("group.id", "g", "auto.commit.interval.ms", "1")
 	noFailure(t, consumer.Assign(a0))
 	same(t, poll(t, consumer, 4), "0", "1", "2", "3")
-	eventually(t, "an automatic commit is due", consumer.AutoCommitIsDue)
+	testwait.Until(t, "an automatic commit is due", consumer.AutoCommitIsDue)
 	noFailure(t, consumer.Assign(a1), consumer.Close())
 	expectEqual(t, "after Assign", committed(t, p.node, "g")["a-0"], int64(4))
 
@@ -187,7 +189,7 @@ func listNoOffset(code int16) tapHandler {
 func TestAFailedLookUpIsNeverTakenForAMissingOffset(t *testing.T) {
 	t.Parallel()
 	p := newTap(t, startWithRecords(t))
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	admin := p.admin()
 	_, err := admin.DeleteRecords(ctx, map[client.TopicPartition]int64{a0: 1})
 	noFailure(t, err, admin.AlterConsumerGroupOffsets(ctx, "g", client.Offsets{a0: client.At(2)}))
@@ -245,7 +247,7 @@ func TestAFailedLookUpIsNeverTakenForAMissingOffset(t *testing.T) {
 func TestOffsetZeroIsAnOffset(t *testing.T) {
 	t.Parallel()
 	p := newTap(t, startWithRecords(t))
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	consumer := p.consumer()
 	for _, at := range []time.Time{time.UnixMilli(-1), time.UnixMilli(1)} {
 		found, err := consumer.OffsetsForTimes(ctx, map[client.TopicPartition]time.Time{a0: at})
@@ -261,7 +263,7 @@ func TestOffsetZeroIsAnOffset(t *testing.T) {
 func TestRewindWithoutACommitReturnsToTheLastSeek(t *testing.T) {
 	t.Parallel()
 	p := newTap(t, startWithRecords(t))
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	consumer := p.consumer("max.poll.records", "1")
 	noFailure(t, consumer.Assign(a0))
 	for _, step := range []struct {
@@ -282,7 +284,7 @@ func TestRewindWithoutACommitReturnsToTheLastSeek(t *testing.T) {
 func TestACommittedOffsetIsCheckedForTruncation(t *testing.T) {
 	t.Parallel()
 	p := newTap(t, startWithRecords(t))
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	noFailure(t, p.admin().AlterConsumerGroupOffsets(ctx, "g", client.Offsets{a0: {Offset: 3, LeaderEpoch: new(int32(0))}}))
 	// The clients see a leader of epoch 1 that has only two records of epoch 0.
 	p.handle(kmsg.Metadata, altering(func(r *kmsg.MetadataResponse) {
@@ -300,7 +302,7 @@ func TestACommittedOffsetIsCheckedForTruncation(t *testing.T) {
 	})
 	consumer := p.consumer("group.id", "g", "enable.auto.commit", "false")
 	noFailure(t, consumer.Assign(a0))
-	eventually(t, "the position is where the logs diverge", func() bool {
+	testwait.Until(t, "the position is where the logs diverge", func() bool {
 		at, err := consumer.Position(ctx, a0)
 		noFailure(t, err)
 		return at == 2

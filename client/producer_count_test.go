@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/base/testwait"
 )
 
 func TestPartitionCountNeedsNoBrokerOnceTheTopicIsKnown(t *testing.T) {
@@ -11,7 +13,7 @@ func TestPartitionCountNeedsNoBrokerOnceTheTopicIsKnown(t *testing.T) {
 	p := newTap(t, startWithRecords(t))
 	producer := p.producer()
 	count := func() {
-		n, err := producer.PartitionCount(testContext(t), "a")
+		n, err := producer.PartitionCount(testwait.Context(t), "a")
 		noFailure(t, err)
 		expectEqual(t, "the partitions", n, int32(2))
 	}

@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -28,8 +30,8 @@ func contentOf(key, value []byte, headers []client.Header, at time.Time) string 
 
 func TestEveryRecordIsReadAsItWasSentWhereItsCallbackSays(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 2), kafkatest.Topic("b", 2, "max.message.bytes=600"))
-	ctx := testContext(t)
+	node := testnode.Start(t, kafkatest.Topic("a", 2), kafkatest.Topic("b", 2, "max.message.bytes=600"))
+	ctx := testwait.Context(t)
 	random := rand.New(rand.NewPCG(1, 2))
 	field := func() []byte {
 		return [][]byte{nil, {}, fmt.Append(nil, random.Int())}[random.IntN(3)]
@@ -93,7 +95,7 @@ func TestEveryRecordIsReadAsItWasSentWhereItsCallbackSays(t *testing.T) {
 func TestFlushSucceedsOnlyAfterEveryEarlierCallback(t *testing.T) {
 	t.Parallel()
 	p := newTap(t, startWithRecords(t))
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	producer := p.producer()
 	expectFlushToWait := func() {
 		t.Helper()
@@ -139,7 +141,7 @@ func rejectProduce(err *kerr.Error) tapHandler {
 func TestARejectedRecordIsReportedAndHasNoOffset(t *testing.T) {
 	t.Parallel()
 	p := newTap(t, startWithRecords(t))
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	p.handle(kmsg.Produce, rejectProduce(kerr.TopicAuthorizationFailed))
 	producer := p.producer()
 	where, err := producer.SendSync(ctx, client.ProducerRecord{Topic: "b"})
@@ -155,8 +157,8 @@ func TestARejectedRecordIsReportedAndHasNoOffset(t *testing.T) {
 
 func TestRecordsStayInOrderWhileBatchesAreRejected(t *testing.T) {
 	t.Parallel()
-	p := newTap(t, kafkatest.Start(t, kafkatest.Topic("a", 1)))
-	ctx := testContext(t)
+	p := newTap(t, testnode.Start(t, kafkatest.Topic("a", 1)))
+	ctx := testwait.Context(t)
 	var limit atomic.Int64
 	p.handle(kmsg.Produce, func(request kmsg.Request, forward func() kmsg.Response) kmsg.Response {
 		for _, topic := range request.(*kmsg.ProduceRequest).Topics {
@@ -209,10 +211,10 @@ func TestAcksAndIdempotenceFollowTheProperties(t *testing.T) {
 
 func TestAKeyKeepsItsPartitionWhenABrokerReportsFewer(t *testing.T) {
 	t.Parallel()
-	p := newTap(t, kafkatest.Start(t, kafkatest.Topic("a", 4)))
+	p := newTap(t, testnode.Start(t, kafkatest.Topic("a", 4)))
 	producer := p.producer()
 	for range 2 {
-		partitions, err := producer.PartitionsFor(testContext(t), "a")
+		partitions, err := producer.PartitionsFor(testwait.Context(t), "a")
 		noFailure(t, err)
 		expectEqual(t, "partitions", len(partitions), 4)
 		p.handle(kmsg.Metadata, altering(func(r *kmsg.MetadataResponse) {

@@ -11,10 +11,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -22,7 +25,7 @@ import (
 // from first on, which shows that none was lost, repeated or reordered.
 func sendNumbered(t *testing.T, producer *client.Producer, topic string, first int64, records, size int) {
 	t.Helper()
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	next := 0
 	var problem error
 	for i := range records {
@@ -57,22 +60,26 @@ func TestSmallRecordsNeverFailAsTooLarge(t *testing.T) {
 		"transaction":         {"100000", 200, []string{"transactional.id", "x"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			node := kafkatest.Start(t, kafkatest.Topic("a", 1, "max.message.bytes="+c.limit, "compression.type=uncompressed"))
+			node := testnode.Start(t, kafkatest.Topic("a", 1, "max.message.bytes="+c.limit, "compression.type=uncompressed"))
 			producer := newProducer(t, with(node, c.properties...))
 			if name == "transaction" {
-				if err := errors.Join(producer.InitTransactions(testContext(t)), producer.BeginTransaction()); err != nil {
+				if err := errors.Join(producer.InitTransactions(testwait.Context(t)), producer.BeginTransaction()); err != nil {
 					t.Fatal(err)
 				}
 			}
+			begun := time.Now()
 			sendNumbered(t, producer, "a", 0, 3000, c.size)
+			if took := time.Since(begun); name == "long linger" && took >= maxLinger {
+				t.Errorf("a batch has lingered: the records took %v", took)
+			}
 		})
 	}
 }
 
 func TestRequestsKeepToMaxRequestSize(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 8), kafkatest.Config("socket.request.max.bytes", "300000"))
+	node := testnode.Start(t, kafkatest.Topic("a", 8), kafkatest.Config("socket.request.max.bytes", "300000"))
 	producer := newProducer(t, with(node, "max.request.size", "200000", "linger.ms", "100"))
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	for range 2000 {
 		producer.Send(ctx, client.ProducerRecord{Topic: "a", Value: make([]byte, 1000)}, nil)
 	}
@@ -83,18 +90,18 @@ func TestRequestsKeepToMaxRequestSize(t *testing.T) {
 
 func TestLimitLoweredWhileProducing(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	producer := newProducer(t, with(node, "linger.ms", "0"))
 	sendNumbered(t, producer, "a", 0, 10, 100)
 	alter := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	alter.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "a",
 		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "max.message.bytes", Value: new("5000")}}}}
-	if _, err := alter.RequestWith(testContext(t), producer.Engine()); err != nil {
+	if _, err := alter.RequestWith(testwait.Context(t), producer.Engine()); err != nil {
 		t.Fatal(err)
 	}
 	first := int64(10)
 	probe := newProducer(t, with(node))
-	for ctx := testContext(t); ; first++ {
+	for ctx := testwait.Context(t); ; first++ {
 		_, err := probe.SendSync(ctx, client.ProducerRecord{Topic: "a", Value: make([]byte, 6000)})
 		noFailure(t, ctx.Err())
 		if err != nil {
@@ -105,7 +112,7 @@ func TestLimitLoweredWhileProducing(t *testing.T) {
 }
 
 func TestALargeRecordAffectsNoOther(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1, "max.message.bytes=100000"))
+	node := testnode.Start(t, kafkatest.Topic("a", 1, "max.message.bytes=100000"))
 	producer := newProducer(t, with(node, "compression.type", "gzip"))
 	noise := make([]byte, 200_000)
 	if _, err := rand.NewChaCha8([32]byte{}).Read(noise); err != nil {
@@ -114,13 +121,13 @@ func TestALargeRecordAffectsNoOther(t *testing.T) {
 	values := [][]byte{{1}, noise[:50_000], {2}, noise, {3}, make([]byte, 900_000), make([]byte, 1<<20), {4}}
 	want := []int64{0, 1, 2, -1, 3, 4, -1, 5}
 	for i, value := range values {
-		producer.Send(testContext(t), client.ProducerRecord{Topic: "a", Value: value}, func(at client.RecordMetadata, err error) {
+		producer.Send(testwait.Context(t), client.ProducerRecord{Topic: "a", Value: value}, func(at client.RecordMetadata, err error) {
 			if at.Offset != want[i] || errors.Is(err, client.ErrRecordTooLarge) != (want[i] < 0) {
 				t.Errorf("record %d: offset %d, want %d: %v", i, at.Offset, want[i], err)
 			}
 		})
 	}
-	if err := producer.Flush(testContext(t)); err != nil {
+	if err := producer.Flush(testwait.Context(t)); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -128,9 +135,9 @@ func TestALargeRecordAffectsNoOther(t *testing.T) {
 func TestProducerFollowsARecreatedTopic(t *testing.T) {
 	t.Parallel()
 	for _, transactional := range []bool{false, true} {
-		node := kafkatest.Start(t, kafkatest.Topic("a", 4), kafkatest.Config("auto.create.topics.enable", "false"))
+		node := testnode.Start(t, kafkatest.Topic("a", 4))
 		properties := with(node)
-		ctx := testContext(t)
+		ctx := testwait.Context(t)
 		admin := newAdmin(t, node)
 		if transactional {
 			properties["transactional.id"] = "x"
@@ -167,8 +174,8 @@ func TestProducerFollowsARecreatedTopic(t *testing.T) {
 // The record that is sent during Flush goes to a partition without a leader.
 func TestFlushAndHealthyPartitionsDoNotWaitForALeaderlessOne(t *testing.T) {
 	t.Parallel()
-	cluster := kafkatest.StartCluster(t, 3)
-	ctx := testContext(t)
+	cluster := testnode.StartCluster(t, 3)
+	ctx := testwait.Context(t)
 	if err := newAdmin(t, cluster.Node(1)).CreateTopics(ctx, client.NewTopic{Name: "a", Partitions: 3, ReplicationFactor: 1}); err != nil {
 		t.Fatal(err)
 	}
@@ -189,7 +196,7 @@ func TestFlushAndHealthyPartitionsDoNotWaitForALeaderlessOne(t *testing.T) {
 	if err := cluster.Node(int(partitions[down].Leader)).Stop(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the partition has no leader", func() bool {
+	testwait.Until(t, "the partition has no leader", func() bool {
 		partitions, err := producer.PartitionsFor(ctx, "a")
 		noFailure(t, err)
 		return partitions[down].Leader < 0
@@ -227,10 +234,10 @@ func (s *signalling) Done() <-chan struct{} {
 
 func TestMaxBlockZero(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
-	ctx := testContext(t)
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
+	ctx := testwait.Context(t)
 	producer := newProducer(t, with(node, "max.block.ms", "0"))
-	eventually(t, "a record is delivered", func() bool {
+	testwait.Until(t, "a record is delivered", func() bool {
 		_, err := producer.SendSync(ctx, client.ProducerRecord{Topic: "a"})
 		if err != nil && !errors.Is(err, client.ErrTimeout) {
 			t.Fatal(err)
@@ -246,8 +253,8 @@ func TestMaxBlockZero(t *testing.T) {
 }
 
 func TestAFullBatchDoesNotLinger(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
-	ctx := testContext(t)
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
+	ctx := beforeMaxLinger(t)
 	producer := newProducer(t, with(node, "linger.ms", "60000", "batch.size", "1000"))
 	if _, err := producer.SendSync(ctx, client.ProducerRecord{Topic: "a"}); err != nil {
 		t.Fatal(err)
@@ -265,8 +272,8 @@ func TestAFullBatchDoesNotLinger(t *testing.T) {
 }
 
 func TestPartitionerHook(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 100))
-	ctx := testContext(t)
+	node := testnode.Start(t, kafkatest.Topic("a", 100))
+	ctx := testwait.Context(t)
 	producer, err := client.NewProducer(with(node), client.Partitioner(func(_ string, _, value []byte, partitions int) int32 {
 		return int32(partitions - len(value))
 	}))
@@ -286,8 +293,8 @@ func TestPartitionerHook(t *testing.T) {
 
 // A compacted topic rejects a batch that has a record without a key.
 func TestAnInvalidRecordFailsAtMostBatchSizeBytes(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1, "cleanup.policy=compact"))
-	ctx := testContext(t)
+	node := testnode.Start(t, kafkatest.Topic("a", 1, "cleanup.policy=compact"))
+	ctx := testwait.Context(t)
 	producer := newProducer(t, with(node, "batch.size", "2000"))
 	const invalid = 1500
 	var failed []int
@@ -331,8 +338,8 @@ func (w logWatch) Write(line []byte) (int, error) {
 
 // A blocked callback delays the news of a rejection, and another record is sent meanwhile.
 func TestNoRecordOvertakesARejectedBatch(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1, "cleanup.policy=compact"))
-	ctx := testContext(t)
+	node := testnode.Start(t, kafkatest.Topic("a", 1, "cleanup.policy=compact"))
+	ctx := testwait.Context(t)
 	rejected := logWatch{text: "INVALID_RECORD", seen: make(chan struct{}, 1)}
 	producer, err := client.NewProducer(with(node, "batch.size", "0", "linger.ms", "60000"),
 		client.Logger(slog.New(slog.NewTextHandler(rejected, &slog.HandlerOptions{Level: slog.LevelDebug}))))

@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -34,15 +36,15 @@ func TestEngineOptionsKeepTheOrderOfQueuedRecords(t *testing.T) {
 		"ManualFlushing":     kgo.ManualFlushing(),
 	} {
 		t.Run(name, func(t *testing.T) {
-			node := kafkatest.Start(t, kafkatest.Topic("a", 1, "max.message.bytes=10000"))
+			node := testnode.Start(t, kafkatest.Topic("a", 1, "max.message.bytes=10000"))
 			sendNumbered(t, producerWith(t, with(node), option), "a", 0, 1000, 100)
 		})
 	}
 }
 
 func TestMaxBufferedRecordsLimitsTheBuffer(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
-	ctx := testContext(t)
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
+	ctx := testwait.Context(t)
 	producer := producerWith(t, with(node, "max.block.ms", "0"), kgo.MaxBufferedRecords(3))
 	record := client.ProducerRecord{Topic: "a"}
 	for _, err := producer.SendSync(ctx, record); err != nil && ctx.Err() == nil; _, err = producer.SendSync(ctx, record) {
@@ -62,8 +64,8 @@ func TestMaxBufferedRecordsLimitsTheBuffer(t *testing.T) {
 }
 
 func TestProducerBatchMaxBytesRaisesTheLimit(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1, "max.message.bytes=4000000"))
-	ctx := testContext(t)
+	node := testnode.Start(t, kafkatest.Topic("a", 1, "max.message.bytes=4000000"))
+	ctx := testwait.Context(t)
 	fixed := kgo.ProducerBatchMaxBytes(3 << 20)
 	byTopic := kgo.ProducerBatchMaxBytesFn(func(topic string) int32 { return map[string]int32{"a": 2 << 20}[topic] + 1<<20 })
 	for _, option := range []kgo.Opt{fixed, byTopic} {
@@ -79,8 +81,8 @@ func TestProducerBatchMaxBytesRaisesTheLimit(t *testing.T) {
 }
 
 func TestARecordPartitionerKeepsOrder(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 4, "max.message.bytes=2000"))
-	ctx := testContext(t)
+	node := testnode.Start(t, kafkatest.Topic("a", 4, "max.message.bytes=2000"))
+	ctx := testwait.Context(t)
 	last := kgo.BasicConsistentPartitioner(func(string) func(*kgo.Record, int) int {
 		return func(_ *kgo.Record, n int) int { return n - 1 }
 	})
@@ -105,10 +107,10 @@ func (tracing) OnProduceRecordBuffered(r *kgo.Record) {
 }
 
 func TestAHookThatWrapsTheContextKeepsThePartition(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 8))
+	node := testnode.Start(t, kafkatest.Topic("a", 8))
 	producer := producerWith(t, with(node), kgo.WithHooks(tracing{}))
 	for partition := range int32(8) {
-		at, err := producer.SendSync(testContext(t), client.ProducerRecord{Topic: "a", Partition: &partition})
+		at, err := producer.SendSync(testwait.Context(t), client.ProducerRecord{Topic: "a", Partition: &partition})
 		if err != nil || at.Partition != partition {
 			t.Fatalf("partition %d, want %d: %v", at.Partition, partition, err)
 		}
@@ -116,8 +118,8 @@ func TestAHookThatWrapsTheContextKeepsThePartition(t *testing.T) {
 }
 
 func TestFlushWaitsForRecordsProducedThroughEngine(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
-	ctx := testContext(t)
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
+	ctx := beforeMaxLinger(t)
 	producer := newProducer(t, with(node, "linger.ms", "60000"))
 	done := make(chan error, 1)
 	producer.Engine().Produce(ctx, &kgo.Record{Topic: "a"}, func(_ *kgo.Record, err error) { done <- err })
@@ -129,8 +131,8 @@ func TestFlushWaitsForRecordsProducedThroughEngine(t *testing.T) {
 }
 
 func TestRecordsFailWhileMaxBufferedRecordsIsReached(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1, "cleanup.policy=compact"))
-	ctx := testContext(t)
+	node := testnode.Start(t, kafkatest.Topic("a", 1, "cleanup.policy=compact"))
+	ctx := testwait.Context(t)
 	producer := producerWith(t, with(node), kgo.MaxBufferedRecords(2))
 	for range 10 {
 		producer.Send(ctx, client.ProducerRecord{Topic: "a"}, nil)

@@ -9,11 +9,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 func startProducer(t *testing.T, topics ...kafkatest.Option) *Producer {
-	p, err := NewProducer(Properties{"bootstrap.servers": kafkatest.Start(t, topics...).Addr()})
+	p, err := NewProducer(Properties{"bootstrap.servers": testnode.Start(t, topics...).Addr()})
 	mustSucceed(t, err)
 	t.Cleanup(func() { _ = p.Close() }) // a test may have closed it with an error
 	return p

@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -18,7 +20,7 @@ func TestSmallLimitThatCannotBeDescribed(t *testing.T) {
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(int16(kmsg.DescribeConfigs), -1)
 	for _, acks := range []string{"all", "1"} {
-		node := kafkatest.Start(t, kafkatest.Topic("a", 1, "max.message.bytes=20000"))
+		node := testnode.Start(t, kafkatest.Topic("a", 1, "max.message.bytes=20000"))
 		producer, err := client.NewProducer(with(node, "acks", acks), client.EngineOption(kgo.MaxVersions(versions)))
 		if err != nil {
 			t.Fatal(err)
@@ -30,10 +32,10 @@ func TestSmallLimitThatCannotBeDescribed(t *testing.T) {
 
 func TestQueuedRecordsSurviveALeaderChange(t *testing.T) {
 	t.Parallel()
-	cluster := kafkatest.StartCluster(t, 3, kafkatest.Topic("a", 1, "max.message.bytes=5000"))
+	cluster := testnode.StartCluster(t, 3, kafkatest.Topic("a", 1, "max.message.bytes=5000"))
 	leader := cluster.Leader("a", 0)
 	producer := newProducer(t, with(cluster.Node(leader%3+1)))
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	begun := make(chan struct{})
 	for i := range int64(3000) {
 		producer.Send(ctx, client.ProducerRecord{Topic: "a", Value: make([]byte, 200)}, func(at client.RecordMetadata, err error) {
@@ -54,8 +56,8 @@ func TestQueuedRecordsSurviveALeaderChange(t *testing.T) {
 func TestQueuedRecordsEndWithTimeoutOrClose(t *testing.T) {
 	t.Parallel() // it mostly waits
 	for want, timeout := range map[error]string{client.ErrTimeout: "1500", client.ErrClosed: "100000"} {
-		node := kafkatest.Start(t, kafkatest.Topic("a", 1, "max.message.bytes=1000"))
-		ctx := testContext(t)
+		node := testnode.Start(t, kafkatest.Topic("a", 1, "max.message.bytes=1000"))
+		ctx := testwait.Context(t)
 		producer := newProducer(t, with(node, "delivery.timeout.ms", timeout, "request.timeout.ms", "1000"))
 		if _, err := producer.PartitionsFor(ctx, "a"); errors.Join(err, node.Stop()) != nil {
 			t.Fatal("the node did not start or stop: ", err)

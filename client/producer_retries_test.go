@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -14,7 +16,7 @@ func TestRetriesAreNotSpentWhileTheBrokerIsDown(t *testing.T) {
 	t.Parallel()
 	for _, acks := range []string{"all", "1"} {
 		t.Run("acks="+acks, func(t *testing.T) {
-			node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+			node := testnode.Start(t, kafkatest.Topic("a", 1))
 			var mu sync.Mutex
 			refused := 0
 			enough := make(chan struct{})
@@ -39,7 +41,7 @@ func TestRetriesAreNotSpentWhileTheBrokerIsDown(t *testing.T) {
 				t.Fatal(err)
 			}
 			result := make(chan error, 1)
-			producer.Send(testContext(t), client.ProducerRecord{Topic: "a"}, func(_ client.RecordMetadata, err error) { result <- err })
+			producer.Send(testwait.Context(t), client.ProducerRecord{Topic: "a"}, func(_ client.RecordMetadata, err error) { result <- err })
 			select {
 			case err := <-result:
 				t.Fatalf("the record ended while the broker was down: %v", err)
@@ -58,7 +60,7 @@ func TestRetriesAreNotSpentWhileTheBrokerIsDown(t *testing.T) {
 
 func TestRetriesLimitRejections(t *testing.T) {
 	t.Parallel()
-	cluster := kafkatest.StartCluster(t, 3, kafkatest.Topic("a", 1, "min.insync.replicas=3"))
+	cluster := testnode.StartCluster(t, 3, kafkatest.Topic("a", 1, "min.insync.replicas=3"))
 	leader := cluster.Leader("a", 0)
 	follower := cluster.Node(leader%3 + 1)
 	if err := follower.Stop(); err != nil {
@@ -66,7 +68,7 @@ func TestRetriesLimitRejections(t *testing.T) {
 	}
 	producer := newProducer(t, with(cluster.Node(leader), "retries", "2", "retry.backoff.ms", "10"))
 	for range 2 {
-		_, err := producer.SendSync(testContext(t), client.ProducerRecord{Topic: "a"})
+		_, err := producer.SendSync(testwait.Context(t), client.ProducerRecord{Topic: "a"})
 		if !errors.Is(err, client.ErrNotEnoughReplicas) || !strings.Contains(err.Error(), "retries=2") {
 			t.Fatal(err)
 		}

@@ -5,11 +5,12 @@ import (
 	"fmt"
 	"testing"
 
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 func TestNamesThatAreNoTopicsAreForgotten(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	p, err := NewProducer(Properties{"bootstrap.servers": node.Addr()})
 	if err != nil {
 		t.Fatal(err)

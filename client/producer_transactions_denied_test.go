@@ -7,11 +7,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
-	"barnabas/kafkatest"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 )
 
 func TestInitTransactionsDoesNotRetryARefusedCoordinatorLookup(t *testing.T) {
-	node := kafkatest.Start(t)
+	node := testnode.Start(t)
 	for code, fatal := range map[*kerr.Error]bool{kerr.TransactionalIDAuthorizationFailed: true, kerr.ClusterAuthorizationFailed: true,
 		kerr.UnsupportedVersion: true, kerr.SaslAuthenticationFailed: false, kerr.InvalidRequest: false} {
 		tap := newTap(t, node)
@@ -20,7 +21,7 @@ func TestInitTransactionsDoesNotRetryARefusedCoordinatorLookup(t *testing.T) {
 				r.Coordinators[i].ErrorCode = code.Code
 			}
 		}))
-		err := tap.producer("transactional.id", "denied", "max.block.ms", "20000").InitTransactions(testContext(t))
+		err := tap.producer("transactional.id", "denied").InitTransactions(testwait.Context(t))
 		failsWith(t, err, code)
 		if client.IsRetriable(err) || client.IsFatal(err) != fatal {
 			t.Errorf("%v: retriable %v, fatal %v", err, client.IsRetriable(err), client.IsFatal(err))

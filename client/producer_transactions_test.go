@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -51,12 +53,12 @@ func (c deafConn) Read(b []byte) (int, error) {
 // newTransactional gives a producer that is ready for transactions.
 func newTransactional(t *testing.T, node *kafkatest.Node, options ...client.Option) *client.Producer {
 	t.Helper()
-	producer, err := client.NewProducer(with(node, "transactional.id", "t"), options...)
+	producer, err := client.NewProducer(with(node, "transactional.id", "t", "transaction.timeout.ms", longTimeoutMs), options...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = producer.WithMaxBlock(shortBlock, producer.Close) }) // the node may be down
-	noFailure(t, producer.InitTransactions(testContext(t)))
+	noFailure(t, producer.InitTransactions(testwait.Context(t)))
 	return producer
 }
 
@@ -65,7 +67,7 @@ const shortBlock = time.Second
 
 // hurry calls a method of the producer with a max.block.ms of shortBlock.
 func hurry(t *testing.T, producer *client.Producer, method func(context.Context) error) error {
-	return producer.WithMaxBlock(shortBlock, func() error { return method(testContext(t)) })
+	return producer.WithMaxBlock(shortBlock, func() error { return method(testwait.Context(t)) })
 }
 
 // committedValues are all values that a reader of committed records is given.
@@ -77,11 +79,11 @@ func committedValues(t *testing.T, node *kafkatest.Node, want int) (values strin
 	}
 	defer consumer.Close()
 	at := client.TopicPartition{Topic: "a"}
-	if err := errors.Join(consumer.Assign(at), consumer.SeekToBeginning(testContext(t))); err != nil {
+	if err := errors.Join(consumer.Assign(at), consumer.SeekToBeginning(testwait.Context(t))); err != nil {
 		t.Fatal(err)
 	}
 	for len(values) < want {
-		records, err := consumer.Poll(testContext(t))
+		records, err := consumer.Poll(testwait.Context(t))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -93,7 +95,7 @@ func committedValues(t *testing.T, node *kafkatest.Node, want int) (values strin
 }
 
 func sendOne(t *testing.T, producer *client.Producer, value string) error {
-	_, err := producer.SendSync(testContext(t), client.ProducerRecord{Topic: "a", Value: []byte(value)})
+	_, err := producer.SendSync(testwait.Context(t), client.ProducerRecord{Topic: "a", Value: []byte(value)})
 	return err
 }
 
@@ -107,7 +109,7 @@ func isIllegal(err error) bool { return errors.Is(err, client.ErrIllegalState) }
 // doesn't know. It must not do its work again.
 func TestCommitWhoseAnswerIsLostIsCalledAgain(t *testing.T) {
 	t.Parallel() // it mostly waits
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	lost := &deaf{}
 	producer := newTransactional(t, node, client.EngineOption(kgo.Dialer(lost.dial)))
 	if err := errors.Join(producer.BeginTransaction(), sendOne(t, producer, "1")); err != nil {
@@ -118,15 +120,15 @@ func TestCommitWhoseAnswerIsLostIsCalledAgain(t *testing.T) {
 	if got := committedValues(t, node, 1); got != "1" {
 		t.Fatalf("committed: %s", got)
 	}
-	errorIs(t, producer.AbortTransaction(testContext(t)), isIllegal, "a refusal: it may be committed")
+	errorIs(t, producer.AbortTransaction(testwait.Context(t)), isIllegal, "a refusal: it may be committed")
 	errorIs(t, producer.BeginTransaction(), isIllegal, "a refusal: the last one is not over")
 	errorIs(t, sendOne(t, producer, "x"), isIllegal, "a refusal: no transaction is open")
 	lost.afterEnd.Store(false)
 	lost.Store(false)
-	if err := producer.CommitTransaction(testContext(t)); err != nil {
+	if err := producer.CommitTransaction(testwait.Context(t)); err != nil {
 		t.Fatal(err)
 	}
-	if err := producer.InTransaction(testContext(t), func() error { return sendOne(t, producer, "2") }); err != nil {
+	if err := producer.InTransaction(testwait.Context(t), func() error { return sendOne(t, producer, "2") }); err != nil {
 		t.Fatal(err)
 	}
 	if got := committedValues(t, node, 2); got != "12" {
@@ -137,15 +139,15 @@ func TestCommitWhoseAnswerIsLostIsCalledAgain(t *testing.T) {
 // TestCommitThatDoesNotArriveIsCalledAgain, by the application or by Close.
 func TestCommitThatDoesNotArriveIsCalledAgain(t *testing.T) {
 	t.Parallel() // it mostly waits
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	for i, again := range []func(*client.Producer) error{
-		func(p *client.Producer) error { return p.CommitTransaction(testContext(t)) },
+		func(p *client.Producer) error { return p.CommitTransaction(testwait.Context(t)) },
 		(*client.Producer).Close,
 	} {
 		producer := newTransactional(t, node)
 		err := hurry(t, producer, func(ctx context.Context) error {
 			return producer.InTransaction(ctx, func() error {
-				sent := producer.WithMaxBlock(patience, func() error { return sendOne(t, producer, "v") })
+				sent := producer.WithMaxBlock(testwait.Limit, func() error { return sendOne(t, producer, "v") })
 				return errors.Join(sent, node.Stop())
 			})
 		})
@@ -162,7 +164,7 @@ func TestCommitThatDoesNotArriveIsCalledAgain(t *testing.T) {
 // TestAbortThatDoesNotArriveIsCalledAgain: what was aborted can't be committed later.
 func TestAbortThatDoesNotArriveIsCalledAgain(t *testing.T) {
 	t.Parallel() // it mostly waits
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	producer := newTransactional(t, node)
 	if err := errors.Join(producer.BeginTransaction(), sendOne(t, producer, "1"), node.Stop()); err != nil {
 		t.Fatal(err)
@@ -171,11 +173,11 @@ func TestAbortThatDoesNotArriveIsCalledAgain(t *testing.T) {
 	if err := node.Restart(); err != nil {
 		t.Fatal(err)
 	}
-	errorIs(t, producer.CommitTransaction(testContext(t)), isIllegal, "a refusal: it may be aborted")
-	if err := producer.AbortTransaction(testContext(t)); err != nil {
+	errorIs(t, producer.CommitTransaction(testwait.Context(t)), isIllegal, "a refusal: it may be aborted")
+	if err := producer.AbortTransaction(testwait.Context(t)); err != nil {
 		t.Fatal(err)
 	}
-	if err := producer.InTransaction(testContext(t), func() error { return sendOne(t, producer, "2") }); err != nil {
+	if err := producer.InTransaction(testwait.Context(t), func() error { return sendOne(t, producer, "2") }); err != nil {
 		t.Fatal(err)
 	}
 	if got := committedValues(t, node, 1); got != "2" {
@@ -202,16 +204,16 @@ func TestWhoIsFencedHearsIt(t *testing.T) {
 			return nil
 		},
 		"the offsets' error": func(p *client.Producer) error {
-			err := p.SendOffsetsToTransaction(testContext(t), client.Offsets{a0: client.At(1)}, client.GroupMetadata{GroupID: "g", GenerationID: -1})
+			err := p.SendOffsetsToTransaction(testwait.Context(t), client.Offsets{a0: client.At(1)}, client.GroupMetadata{GroupID: "g", GenerationID: -1})
 			errorIs(t, err, client.IsFatal, "fenced")
 			return mine
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+			node := testnode.Start(t, kafkatest.Topic("a", 1))
 			first := newTransactional(t, node)
 			newTransactional(t, node)
-			err := first.InTransaction(testContext(t), func() error { return work(first) })
+			err := first.InTransaction(testwait.Context(t), func() error { return work(first) })
 			errorIs(t, err, func(err error) bool {
 				return client.IsFatal(err) && !client.IsAbortable(err) && errors.Is(err, client.ErrProducerFenced)
 			}, "fenced")
@@ -223,14 +225,14 @@ func TestWhoIsFencedHearsIt(t *testing.T) {
 // comes afterwards is told.
 func TestCloseAmongTransactions(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	for range 5 {
 		producer := newTransactional(t, node)
 		ended, begun := make(chan error), make(chan bool, 1)
 		go func() {
 			for {
-				err := producer.InTransaction(testContext(t), func() error {
-					producer.Send(testContext(t), client.ProducerRecord{Topic: "a"}, nil)
+				err := producer.InTransaction(testwait.Context(t), func() error {
+					producer.Send(testwait.Context(t), client.ProducerRecord{Topic: "a"}, nil)
 					return nil
 				})
 				if err != nil {
@@ -249,7 +251,7 @@ func TestCloseAmongTransactions(t *testing.T) {
 		}
 		errorIs(t, <-ended, func(err error) bool { return errors.Is(err, client.ErrClosed) }, "closed")
 		errorIs(t, producer.BeginTransaction(), func(err error) bool { return errors.Is(err, client.ErrClosed) }, "closed")
-		errorIs(t, producer.InitTransactions(testContext(t)), func(err error) bool { return errors.Is(err, client.ErrClosed) }, "closed")
+		errorIs(t, producer.InitTransactions(testwait.Context(t)), func(err error) bool { return errors.Is(err, client.ErrClosed) }, "closed")
 	}
 }
 
@@ -261,7 +263,7 @@ func (f onBuffered) OnProduceRecordBuffered(*kgo.Record) { f() }
 // TestRecordOvertakenByClose is accepted in a transaction that Close aborts before franz-go has the record.
 func TestRecordOvertakenByClose(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	held := make(chan struct{})
 	release := make(chan struct{})
 	producer := newTransactional(t, node, client.EngineOption(kgo.WithHooks(onBuffered(func() {
@@ -271,12 +273,10 @@ func TestRecordOvertakenByClose(t *testing.T) {
 	noFailure(t, producer.BeginTransaction())
 	outcome := make(chan error, 1)
 	closed := make(chan error, 1)
-	go producer.Send(testContext(t), client.ProducerRecord{Topic: "a"}, func(_ client.RecordMetadata, err error) { outcome <- err })
+	go producer.Send(testwait.Context(t), client.ProducerRecord{Topic: "a"}, func(_ client.RecordMetadata, err error) { outcome <- err })
 	<-held
 	go func() { closed <- producer.Close() }()
-	for !errors.Is(producer.BeginTransaction(), client.ErrClosed) {
-		time.Sleep(time.Millisecond)
-	}
+	testwait.Until(t, "the start of Close", func() bool { return errors.Is(producer.BeginTransaction(), client.ErrClosed) })
 	close(release)
 	errorIs(t, <-outcome, func(err error) bool { return errors.Is(err, client.ErrClosed) }, "closed")
 	noFailure(t, <-closed)
@@ -286,10 +286,10 @@ func TestRecordOvertakenByClose(t *testing.T) {
 func TestCloseEndsWithItsContext(t *testing.T) {
 	t.Parallel()
 	for _, properties := range [][]string{{}, {"transactional.id", "t"}} {
-		node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+		node := testnode.Start(t, kafkatest.Topic("a", 1))
 		producer := newProducer(t, with(node, properties...))
 		if len(properties) > 0 {
-			if err := errors.Join(producer.InitTransactions(testContext(t)), producer.BeginTransaction()); err != nil {
+			if err := errors.Join(producer.InitTransactions(testwait.Context(t)), producer.BeginTransaction()); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -298,7 +298,7 @@ func TestCloseEndsWithItsContext(t *testing.T) {
 		}
 		var told atomic.Int32
 		for range 10 {
-			producer.Send(testContext(t), client.ProducerRecord{Topic: "a"}, func(_ client.RecordMetadata, err error) {
+			producer.Send(testwait.Context(t), client.ProducerRecord{Topic: "a"}, func(_ client.RecordMetadata, err error) {
 				if err != nil {
 					told.Add(1)
 				}
@@ -319,16 +319,16 @@ func TestCloseEndsWithItsContext(t *testing.T) {
 // TestInitTransactionsWaitsForABroker for max.block.ms.
 func TestInitTransactionsWaitsForABroker(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t)
+	node := testnode.Start(t)
 	if err := node.Stop(); err != nil {
 		t.Fatal(err)
 	}
 	hurried := newProducer(t, with(node, "transactional.id", "t", "max.block.ms", "300"))
-	errorIs(t, hurried.InitTransactions(testContext(t)), isTimeout, "a timeout")
+	errorIs(t, hurried.InitTransactions(testwait.Context(t)), isTimeout, "a timeout")
 	producer, ready := newProducer(t, with(node, "transactional.id", "t")), make(chan error)
-	go func() { ready <- producer.InitTransactions(testContext(t)) }()
-	again := func() error { return hurried.InitTransactions(testContext(t)) }
-	if err := errors.Join(node.Restart(), <-ready, hurried.WithMaxBlock(patience, again)); err != nil {
+	go func() { ready <- producer.InitTransactions(testwait.Context(t)) }()
+	again := func() error { return hurried.InitTransactions(testwait.Context(t)) }
+	if err := errors.Join(node.Restart(), <-ready, hurried.WithMaxBlock(testwait.Limit, again)); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -17,11 +17,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 func TestConfigProvidersAndBootstrapPrefixes(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	dir := t.TempDir()
 	if err := errors.Join(os.WriteFile(filepath.Join(dir, "p"), []byte("servers=PLAINTEXT://"+node.Addr()), 0o600),
 		os.WriteFile(filepath.Join(dir, "id"), []byte("x"), 0o600)); err != nil {
@@ -31,7 +33,7 @@ func TestConfigProvidersAndBootstrapPrefixes(t *testing.T) {
 	properties := client.Properties{"config.providers": "f, dir, env", "config.providers.f.class": "org.apache.kafka.common.config.provider.FileConfigProvider",
 		"bootstrap.servers": "${f:" + dir + "/p:servers}", "transactional.id": "${dir:" + dir + ":id}", "client.id": "${env:CLIENT_TEST_ID}-${other:x}"}
 	producer := newProducer(t, properties)
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	err := errors.Join(producer.InitTransactions(ctx), producer.InTransaction(ctx, func() error {
 		return producer.SendOffsetsToTransaction(ctx, client.Offsets{{Topic: "a"}: client.At(0)}, client.GroupMetadata{GroupID: "g", GenerationID: -1})
 	}))
@@ -106,7 +108,7 @@ func TestTLSVerifiesTheServer(t *testing.T) {
 			"ssl.truststore.certificates": c.trust, "ssl.endpoint.identification.algorithm": c.identify, "ssl.cipher.suites": c.suites}).Engine()
 		dial := engine.OptValue(kgo.Dialer).(func(context.Context, string, string) (net.Conn, error))
 		var version uint16
-		conn, err := dial(testContext(t), "tcp4", net.JoinHostPort(c.host, port))
+		conn, err := dial(testwait.Context(t), "tcp4", net.JoinHostPort(c.host, port))
 		if err == nil {
 			version = conn.(*tls.Conn).ConnectionState().Version
 			err = conn.Close()

@@ -7,18 +7,20 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 func TestCommitAsyncReportsARetriableErrorAndCommitSyncRetries(t *testing.T) {
 	t.Parallel()
-	p := newTap(t, kafkatest.Start(t, kafkatest.Topic("a", 1)))
+	p := newTap(t, testnode.Start(t, kafkatest.Topic("a", 1)))
 	consumer := p.consumer("group.id", "g", "enable.auto.commit", "false")
 	timedOut := responding(func(r *kmsg.OffsetCommitResponse) {
 		r.Topics = []kmsg.OffsetCommitResponseTopic{{Topic: "a", Partitions: []kmsg.OffsetCommitResponseTopicPartition{{ErrorCode: kerr.RequestTimedOut.Code}}}}
 	})
 	p.once(kmsg.OffsetCommit, timedOut)
-	noFailure(t, consumer.CommitSync(testContext(t), client.Offsets{a0: client.At(1)}))
+	noFailure(t, consumer.CommitSync(testwait.Context(t), client.Offsets{a0: client.At(1)}))
 
 	p.once(kmsg.OffsetCommit, timedOut)
 	var result error
@@ -31,7 +33,7 @@ func TestCommitAsyncReportsARetriableErrorAndCommitSyncRetries(t *testing.T) {
 func TestAnAbortDiscardsOffsetsWhenNoRecordReachedTheBroker(t *testing.T) {
 	t.Parallel()
 	m := newTxnModel(t)
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	producer := m.open()
 	noFailure(t, producer.BeginTransaction(), m.work(ctx, producer, "offsets"))
 	_, err := producer.SendSync(ctx, client.ProducerRecord{Topic: "b", Value: make([]byte, 2<<20)})
@@ -47,7 +49,7 @@ func TestAnAbortDiscardsOffsetsWhenNoRecordReachedTheBroker(t *testing.T) {
 func TestATransactionLooksUpACoordinatorThatHasMoved(t *testing.T) {
 	t.Parallel()
 	m := newTxnModel(t)
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	producer := m.open()
 	noFailure(t, producer.BeginTransaction(), m.work(ctx, producer, "offsets"))
 	lookUps := len(sent[*kmsg.FindCoordinatorRequest](m.tap))
@@ -65,8 +67,8 @@ func TestATransactionLooksUpACoordinatorThatHasMoved(t *testing.T) {
 
 func TestAnInvalidSCRAMChangeWithholdsTheDeletionsOfItsUser(t *testing.T) {
 	t.Parallel()
-	p := newTap(t, kafkatest.Start(t))
-	err := p.admin().AlterUserSCRAMCredentials(testContext(t),
+	p := newTap(t, testnode.Start(t))
+	err := p.admin().AlterUserSCRAMCredentials(testwait.Context(t),
 		client.DeleteSCRAMPassword("moving", "SCRAM-SHA-256"),
 		client.SetSCRAMPassword("moving", client.SCRAMCredential{Mechanism: "SCRAM-SHA-512"}, ""),
 		client.DeleteSCRAMPassword("other", "SCRAM-SHA-256"))

@@ -16,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -44,7 +46,7 @@ type stall struct {
 func startStallingCluster(t *testing.T) *stallingCluster {
 	t.Parallel()
 	c := &stallingCluster{t: t, resumed: make(chan struct{})}
-	c.Cluster = kafkatest.StartCluster(t, 3, kafkatest.Topic("a", 2), kafkatest.Config("group.share.min.heartbeat.interval.ms", "100"),
+	c.Cluster = testnode.StartCluster(t, 3, kafkatest.Topic("a", 2), kafkatest.Config("group.share.min.heartbeat.interval.ms", "100"),
 		kafkatest.Config("share.coordinator.state.topic.num.partitions", "1"),
 		kafkatest.Config("offsets.topic.num.partitions", "1"), kafkatest.Config("transaction.state.log.num.partitions", "1"))
 	var err error
@@ -66,15 +68,15 @@ func (c *stallingCluster) properties(pairs ...string) client.Properties {
 func (c *stallingCluster) lead(node int32, tp client.TopicPartition) {
 	c.t.Helper()
 	replicas := []int32{node, node%3 + 1, (node+1)%3 + 1}
-	noFailure(c.t, c.admin.AlterPartitionReassignments(testContext(c.t), map[client.TopicPartition][]int32{tp: replicas}, client.ReassignmentOptions{}))
+	noFailure(c.t, c.admin.AlterPartitionReassignments(testwait.Context(c.t), map[client.TopicPartition][]int32{tp: replicas}, client.ReassignmentOptions{}))
 	engine, _, err := client.New(client.ForAdmin, c.properties())
 	noFailure(c.t, err)
 	defer engine.Close()
 	for id := 1; id <= 3; id++ {
-		eventually(c.t, "the leader has moved", func() bool {
-			_, _ = c.admin.ElectLeaders(testContext(c.t), client.PreferredElection, tp) // fails until the node is in sync
+		testwait.Until(c.t, "the leader has moved", func() bool {
+			_, _ = c.admin.ElectLeaders(testwait.Context(c.t), client.PreferredElection, tp) // fails until the node is in sync
 			request := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &tp.Topic}}}
-			response, err := request.RequestWith(testContext(c.t), engine.Broker(id))
+			response, err := request.RequestWith(testwait.Context(c.t), engine.Broker(id))
 			return err == nil && slices.ContainsFunc(response.Topics[0].Partitions, func(p kmsg.MetadataResponseTopicPartition) bool {
 				return p.Partition == tp.Partition && p.Leader == node
 			})
@@ -88,7 +90,7 @@ func (c *stallingCluster) stallFirstNode(keys ...kmsg.Key) {
 
 func (c *stallingCluster) awaitStall() {
 	c.t.Helper()
-	eventually(c.t, "a request has stalled", func() bool { return c.held.Load() > 0 })
+	testwait.Until(c.t, "a request has stalled", func() bool { return c.held.Load() > 0 })
 }
 
 func (c *stallingCluster) options() []client.Option {
@@ -113,9 +115,7 @@ func (c *stallingCluster) producer(pairs ...string) *client.Producer {
 	noFailure(c.t, err)
 	c.t.Cleanup(func() {
 		c.stall.Store(nil)
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
-		defer cancel()
-		noFailure(c.t, producer.CloseContext(ctx))
+		noFailure(c.t, producer.CloseContext(testwait.Context(c.t)))
 	})
 	return producer
 }
@@ -130,7 +130,7 @@ func (c *stallingCluster) send(producer *client.Producer, partition int32, value
 func (c *stallingCluster) expect(producer *client.Producer, partition int32, values ...string) {
 	c.t.Helper()
 	c.send(producer, partition, "last")
-	noFailure(c.t, producer.Flush(testContext(c.t)))
+	noFailure(c.t, producer.Flush(testwait.Context(c.t)))
 	consumer := openConsumer(c.t, c.properties("isolation.level", "read_committed"))
 	noFailure(c.t, consumer.Assign(client.TopicPartition{Topic: "a", Partition: partition}))
 	same(c.t, poll(c.t, consumer, len(values)+1), append(values, "last")...)
@@ -206,7 +206,7 @@ func TestAProducerLeavesALeaderThatWasReplaced(t *testing.T) {
 			c := startStallingCluster(t)
 			producer := c.producer()
 			c.send(producer, 0, "before")
-			noFailure(t, producer.Flush(testContext(t)))
+			noFailure(t, producer.Flush(testwait.Context(t)))
 			test.stall.address = c.Node(1).Addr()
 			c.stall.Store(&test.stall)
 			c.send(producer, 0, large, "second")
@@ -227,13 +227,13 @@ func TestAProducerWaitsForASlowBrokerThatStillLeads(t *testing.T) {
 	producer := c.producer("enable.idempotence", "false")
 	c.send(producer, 0, "before")
 	c.send(producer, 1, "idle")
-	noFailure(t, producer.Flush(testContext(t)))
+	noFailure(t, producer.Flush(testwait.Context(t)))
 	c.lead(2, client.TopicPartition{Topic: "a", Partition: 1}) // no request waits for this one
 	c.stallFirstNode(kmsg.Produce)
 	c.send(producer, 0, "slow")
 	c.awaitStall()
 	before := c.lookups.Load()
-	eventually(t, "three inquiries", func() bool { return c.lookups.Load() >= before+6 })
+	testwait.Until(t, "three inquiries", func() bool { return c.lookups.Load() >= before+6 })
 	if c.abandoned.Load() > 0 {
 		t.Error("the producer has closed a connection to the leader")
 	}
@@ -247,9 +247,9 @@ func TestATransactionLeavesCoordinatorsThatWereReplaced(t *testing.T) {
 		t.Run(key.Name(), func(t *testing.T) {
 			c := startStallingCluster(t)
 			producer := c.producer("transactional.id", "t")
-			noFailure(t, producer.InitTransactions(testContext(t)))
+			noFailure(t, producer.InitTransactions(testwait.Context(t)))
 			transact := func(value string) error {
-				ctx := testContext(t)
+				ctx := testwait.Context(t)
 				return producer.InTransaction(ctx, func() error {
 					c.send(producer, 0, value)
 					return producer.SendOffsetsToTransaction(ctx, client.Offsets{a0: {Offset: 1}}, client.GroupMetadata{GroupID: "g", GenerationID: -1})
@@ -277,12 +277,12 @@ func TestAConsumerLeavesALeaderAndACoordinatorThatWereReplaced(t *testing.T) {
 	noFailure(t, consumer.Assign(a0))
 	c.send(producer, 0, "before")
 	same(t, poll(t, consumer, 1), "before")
-	noFailure(t, consumer.CommitSync(testContext(t), nil))
+	noFailure(t, consumer.CommitSync(testwait.Context(t), nil))
 	c.lead(1, offsets)
-	noFailure(t, consumer.CommitSync(testContext(t), nil))
+	noFailure(t, consumer.CommitSync(testwait.Context(t), nil))
 
 	c.stallFirstNode(kmsg.Fetch)
-	eventually(t, "a fetch has stalled", func() bool {
+	testwait.Until(t, "a fetch has stalled", func() bool {
 		_, err := consumer.TryPoll()
 		noFailure(t, err)
 		return c.held.Load() > 0
@@ -294,7 +294,7 @@ func TestAConsumerLeavesALeaderAndACoordinatorThatWereReplaced(t *testing.T) {
 	c.held.Store(0)
 	c.stallFirstNode(kmsg.OffsetCommit)
 	committed := make(chan error, 1)
-	go func() { committed <- consumer.CommitSync(testContext(t), nil) }()
+	go func() { committed <- consumer.CommitSync(testwait.Context(t), nil) }()
 	c.awaitStall()
 	c.lead(2, offsets)
 	noFailure(t, <-committed)
@@ -311,7 +311,7 @@ func TestAShareConsumerLeavesALeaderThatWasReplaced(t *testing.T) {
 	noFailure(t, consumer.Subscribe([]string{queue.Topic}))
 	polled := make(chan error, 1)
 	go func() {
-		_, err := consumer.Poll(testContext(t))
+		_, err := consumer.Poll(testwait.Context(t))
 		polled <- err
 	}()
 	c.awaitStall()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 )
 
 func TestEveryProtocolWithSSLBeginsWithATLSHandshake(t *testing.T) {
@@ -25,7 +26,7 @@ func TestEveryProtocolWithSSLBeginsWithATLSHandshake(t *testing.T) {
 				_, err := admin.DescribeCluster(ctx)
 				ended <- err
 			}()
-			noFailure(t, listener.SetDeadline(time.Now().Add(patience)))
+			noFailure(t, listener.SetDeadline(time.Now().Add(testwait.Limit)))
 			conn, err := listener.Accept()
 			noFailure(t, err)
 			var first [1]byte

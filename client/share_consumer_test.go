@@ -18,6 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -31,9 +33,13 @@ type queue struct {
 
 // shareNode starts a node whose share groups react quickly.
 func shareNode(t *testing.T) *kafkatest.Node {
-	return kafkatest.Start(t,
+	return testnode.Start(t,
 		kafkatest.Config("group.share.min.heartbeat.interval.ms", "100"),
-		kafkatest.Config("group.share.min.record.lock.duration.ms", "1000"))
+		kafkatest.Config("group.share.min.record.lock.duration.ms", "1000"),
+		kafkatest.Config("group.share.max.record.lock.duration.ms", longTimeoutMs),
+		kafkatest.Config("group.share.record.lock.duration.ms", longTimeoutMs),
+		kafkatest.Config("group.share.max.session.timeout.ms", longTimeoutMs),
+		kafkatest.Config("group.share.session.timeout.ms", longTimeoutMs))
 }
 
 func newQueue(t *testing.T, node *kafkatest.Node, records int, groupConfigs ...string) queue {
@@ -44,7 +50,10 @@ func newQueue(t *testing.T, node *kafkatest.Node, records int, groupConfigs ...s
 
 // fillQueue configures a group, and writes the values 0, 1 and so on to a new topic with one partition.
 func fillQueue(t *testing.T, node *kafkatest.Node, topic, group string, records int, groupConfigs ...string) {
-	engine, _, err := client.New(client.ForProducer, with(node), kgo.AllowAutoTopicCreation())
+	if err := newAdmin(t, node).CreateTopics(testwait.Context(t), client.NewTopic{Name: topic, Partitions: 1}); !errors.Is(err, client.ErrTopicExists) {
+		noFailure(t, err)
+	}
+	engine, _, err := client.New(client.ForProducer, with(node))
 	noFailure(t, err)
 	defer engine.Close()
 	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group}
@@ -53,14 +62,14 @@ func fillQueue(t *testing.T, node *kafkatest.Node, topic, group string, records 
 		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: &value})
 	}
 	request := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
-	response, err := request.RequestWith(testContext(t), engine)
+	response, err := request.RequestWith(testwait.Context(t), engine)
 	noFailure(t, err)
 	noFailure(t, kerr.ErrorForCode(response.Resources[0].ErrorCode))
 	var batch []*kgo.Record
 	for i := range records {
 		batch = append(batch, &kgo.Record{Topic: topic, Value: []byte(strconv.Itoa(i))})
 	}
-	noFailure(t, engine.ProduceSync(testContext(t), batch...).FirstErr())
+	noFailure(t, engine.ProduceSync(testwait.Context(t), batch...).FirstErr())
 }
 
 func (q queue) member(pairs ...string) *client.ShareConsumer {
@@ -78,7 +87,7 @@ func take(t *testing.T, c *client.ShareConsumer, want ...string) (records []*cli
 	t.Helper()
 	var got []string
 	for len(records) < len(want) {
-		polled, err := c.Poll(testContext(t))
+		polled, err := c.Poll(testwait.Context(t))
 		noFailure(t, err)
 		records = append(records, polled...)
 	}
@@ -93,7 +102,7 @@ func take(t *testing.T, c *client.ShareConsumer, want ...string) (records []*cli
 // takeNothing polls until two more fetches have started.
 func (q queue) takeNothing(c *client.ShareConsumer) {
 	q.t.Helper()
-	ctx, cancel := context.WithCancel(testContext(q.t))
+	ctx, cancel := context.WithCancel(testwait.Context(q.t))
 	defer cancel()
 	q.once(kmsg.ShareFetch, func(_ kmsg.Request, forward func() kmsg.Response) kmsg.Response {
 		q.once(kmsg.ShareFetch, func(_ kmsg.Request, forward func() kmsg.Response) kmsg.Response {
@@ -137,8 +146,8 @@ func testAcceptReleaseReject(t *testing.T, node *kafkatest.Node) {
 	q := newQueue(t, node, 3)
 	c := q.member()
 	r := take(t, c, "0#1", "1#1", "2#1")
-	errorIs(t, c.Commit(testContext(t), r[0]), func(err error) bool { return errors.Is(err, client.ErrIllegalState) }, "ErrIllegalState")
-	noFailure(t, r[2].Reject(), r[0].Accept(), r[1].Release(), c.Commit(testContext(t)))
+	errorIs(t, c.Commit(testwait.Context(t), r[0]), func(err error) bool { return errors.Is(err, client.ErrIllegalState) }, "ErrIllegalState")
+	noFailure(t, r[2].Reject(), r[0].Accept(), r[1].Release(), c.Commit(testwait.Context(t)))
 	errorIs(t, r[1].Accept(), func(err error) bool { return errors.Is(err, client.ErrIllegalState) }, "ErrIllegalState")
 	noFailure(t, take(t, c, "1#2")[0].Accept(), c.Close())
 	q.takeNothing(q.member())
@@ -150,7 +159,7 @@ func testPollAndCloseAcceptNothing(t *testing.T, node *kafkatest.Node) {
 	r := take(t, c, "0#1", "1#1", "2#1")
 	noFailure(t, r[2].Renew())
 	q.takeNothing(c)
-	noFailure(t, r[1].Accept(), c.Close(), c.Commit(testContext(t), r[1]))
+	noFailure(t, r[1].Accept(), c.Close(), c.Commit(testwait.Context(t), r[1]))
 	errorIs(t, r[0].Accept(), func(err error) bool { return errors.Is(err, client.ErrClosed) }, "ErrClosed")
 	if epoch := lastSent[*kmsg.ShareGroupHeartbeatRequest](q.tap).MemberEpoch; epoch != -1 {
 		t.Errorf("the last heartbeat has epoch %d, want -1", epoch)
@@ -180,16 +189,16 @@ func testRenew(t *testing.T, node *kafkatest.Node) {
 	second := take(t, c, "1#2")[0]
 	stop()
 	renewing.Wait()
-	noFailure(t, r.Accept(), second.Accept(), c.Commit(testContext(t)))
+	noFailure(t, r.Accept(), second.Accept(), c.Commit(testwait.Context(t)))
 }
 
 func testRefusedRenewal(t *testing.T, node *kafkatest.Node) {
 	q := newQueue(t, node, 2, "share.renew.acknowledge.enable", "false")
 	c := q.member()
 	r := take(t, c, "0#1", "1#1")
-	noFailure(t, r[0].Renew(), r[1].Accept(), c.Commit(testContext(t), r[1]))
-	errorIs(t, c.Commit(testContext(t), r[0]), func(err error) bool { return errors.Is(err, kerr.InvalidRecordState) }, "INVALID_RECORD_STATE")
-	noFailure(t, r[0].Accept(), c.Commit(testContext(t), r[0]))
+	noFailure(t, r[0].Renew(), r[1].Accept(), c.Commit(testwait.Context(t), r[1]))
+	errorIs(t, c.Commit(testwait.Context(t), r[0]), func(err error) bool { return errors.Is(err, kerr.InvalidRecordState) }, "INVALID_RECORD_STATE")
+	noFailure(t, r[0].Accept(), c.Commit(testwait.Context(t), r[0]))
 }
 
 // A late acknowledgement acts neither on the next delivery, nor on the others in its request.
@@ -199,9 +208,9 @@ func testExpiredLock(t *testing.T, node *kafkatest.Node) {
 	old := take(t, c, "0#1", "1#1")
 	r := take(t, c, "0#2", "1#2")
 	<-time.After(old[0].LockDuration / 10) // the consumer starts its clock after the broker
-	noFailure(t, old[0].Reject(), r[1].Accept(), c.Commit(testContext(t), r[1]))
-	errorIs(t, c.Commit(testContext(t)), func(err error) bool { return errors.Is(err, kerr.InvalidRecordState) }, "INVALID_RECORD_STATE")
-	noFailure(t, r[0].Accept(), c.Commit(testContext(t)))
+	noFailure(t, old[0].Reject(), r[1].Accept(), c.Commit(testwait.Context(t), r[1]))
+	errorIs(t, c.Commit(testwait.Context(t)), func(err error) bool { return errors.Is(err, kerr.InvalidRecordState) }, "INVALID_RECORD_STATE")
+	noFailure(t, r[0].Accept(), c.Commit(testwait.Context(t)))
 }
 
 func testFailureReachesItsWorker(t *testing.T, node *kafkatest.Node) {
@@ -217,9 +226,9 @@ func testFailureReachesItsWorker(t *testing.T, node *kafkatest.Node) {
 	})
 	q.once(kmsg.ShareAcknowledge, timeOut)
 	noFailure(t, r[0].Accept())
-	errorIs(t, c.Commit(testContext(t)), timedOut, "the partition's error")
-	noFailure(t, r[1].Accept(), c.Commit(testContext(t), r[1]), c.Commit(testContext(t)))
-	errorIs(t, c.Commit(testContext(t), r[0], r[1]), timedOut, "the partition's error")
+	errorIs(t, c.Commit(testwait.Context(t)), timedOut, "the partition's error")
+	noFailure(t, r[1].Accept(), c.Commit(testwait.Context(t), r[1]), c.Commit(testwait.Context(t)))
+	errorIs(t, c.Commit(testwait.Context(t), r[0], r[1]), timedOut, "the partition's error")
 	q.once(kmsg.ShareAcknowledge, altering(func(r *kmsg.ShareAcknowledgeResponse) { r.Topics = nil }))
 	noFailure(t, r[2].Accept())
 	errorIs(t, c.Close(), func(err error) bool { return strings.Contains(err.Error(), "omits the partition") }, "an unconfirmed acknowledgement")
@@ -231,11 +240,11 @@ func testLostResponse(t *testing.T, node *kafkatest.Node) {
 	r := take(t, c, "0#1", "1#1")
 	q.once(kmsg.ShareAcknowledge, func(kmsg.Request, func() kmsg.Response) kmsg.Response { return nil })
 	noFailure(t, r[0].Accept())
-	errorIs(t, c.Commit(testContext(t), r[0]), func(error) bool { return true }, "an unconfirmed acknowledgement")
+	errorIs(t, c.Commit(testwait.Context(t), r[0]), func(error) bool { return true }, "an unconfirmed acknowledgement")
 	again := take(t, c, "0#2", "1#2")
 	noFailure(t, r[1].Reject())
-	errorIs(t, c.Commit(testContext(t), r[1]), func(err error) bool { return errors.Is(err, kerr.InvalidRecordState) }, "INVALID_RECORD_STATE")
-	noFailure(t, again[0].Accept(), again[1].Accept(), c.Commit(testContext(t)))
+	errorIs(t, c.Commit(testwait.Context(t), r[1]), func(err error) bool { return errors.Is(err, kerr.InvalidRecordState) }, "INVALID_RECORD_STATE")
+	noFailure(t, again[0].Accept(), again[1].Accept(), c.Commit(testwait.Context(t)))
 }
 
 func testRecordLimit(t *testing.T, node *kafkatest.Node) {
@@ -249,7 +258,7 @@ func testWorkerPool(t *testing.T, node *kafkatest.Node) {
 	const records = 300
 	q := newQueue(t, node, records)
 	c := q.member("max.poll.records", "7")
-	ctx, stop := context.WithCancel(testContext(t))
+	ctx, stop := context.WithCancel(testwait.Context(t))
 	defer stop()
 	accepted := make(chan int64, 2*records)
 	var workers sync.WaitGroup
@@ -298,8 +307,8 @@ func testLeavesWithoutPollAndRejoins(t *testing.T, node *kafkatest.Node) {
 	q := newQueue(t, node, 1)
 	c := q.member("max.poll.interval.ms", "100")
 	r := take(t, c, "0#1")[0]
-	eventually(t, "the member has left", func() bool { return lastSent[*kmsg.ShareGroupHeartbeatRequest](q.tap).MemberEpoch == -1 })
-	noFailure(t, r.Release(), c.Commit(testContext(t)))
+	testwait.Until(t, "the member has left", func() bool { return lastSent[*kmsg.ShareGroupHeartbeatRequest](q.tap).MemberEpoch == -1 })
+	noFailure(t, r.Release(), c.Commit(testwait.Context(t)))
 	q.once(kmsg.ShareGroupHeartbeat, responding(func(r *kmsg.ShareGroupHeartbeatResponse) { r.ErrorCode = kerr.NotCoordinator.Code }))
 	take(t, c, "0#2")
 }
@@ -330,7 +339,7 @@ func testChangeOfSubscription(t *testing.T, node *kafkatest.Node) {
 	if topic := take(t, c, "0#1")[0].Record.Topic; topic != q.name+"-other" {
 		t.Fatalf("got a record of %s", topic)
 	}
-	noFailure(t, held.Accept(), c.Commit(testContext(t)))
+	noFailure(t, held.Accept(), c.Commit(testwait.Context(t)))
 	if value := string(takeOne(t, q.member()).Record.Value); value != "1" {
 		t.Errorf("another member got %s, want 1", value)
 	}
@@ -338,7 +347,7 @@ func testChangeOfSubscription(t *testing.T, node *kafkatest.Node) {
 
 func takeOne(t *testing.T, c *client.ShareConsumer) *client.ShareRecord {
 	t.Helper()
-	records, err := c.Poll(testContext(t))
+	records, err := c.Poll(testwait.Context(t))
 	noFailure(t, err)
 	return records[0]
 }
@@ -348,7 +357,7 @@ func testGroupOfAnotherType(t *testing.T, node *kafkatest.Node) {
 	plain := newConsumer(t, with(node, "group.id", q.name, "group.protocol", "consumer", "auto.offset.reset", "earliest", "fetch.max.wait.ms", "20"))
 	noFailure(t, plain.Subscribe([]string{q.name}, client.RebalanceListener{}))
 	poll(t, plain, 1)
-	_, err := q.member().Poll(testContext(t))
+	_, err := q.member().Poll(testwait.Context(t))
 	errorIs(t, err, func(err error) bool { return errors.Is(err, client.ErrUnknownGroup) }, "ErrUnknownGroup")
 }
 
@@ -357,7 +366,7 @@ func TestShareConsumerFollowsLeadersAndCoordinators(t *testing.T) {
 	if !*shareFailover {
 		t.Skip("needs -share-failover")
 	}
-	cluster := kafkatest.StartCluster(t, 3, kafkatest.Topic("jobs", 1),
+	cluster := testnode.StartCluster(t, 3, kafkatest.Topic("jobs", 1),
 		kafkatest.Config("group.share.min.heartbeat.interval.ms", "100"))
 	fillQueue(t, cluster.Node(1), "jobs", "workers", 0)
 	properties := client.Properties{"bootstrap.servers": strings.Join(cluster.Addrs(), ",")}
@@ -367,19 +376,19 @@ func TestShareConsumerFollowsLeadersAndCoordinators(t *testing.T) {
 	defer func() { noFailure(t, c.Close()) }()
 	noFailure(t, c.Subscribe([]string{"jobs"}))
 	process := func(value string) {
-		_, err := producer.SendSync(testContext(t), client.ProducerRecord{Topic: "jobs", Value: []byte(value)})
+		_, err := producer.SendSync(testwait.Context(t), client.ProducerRecord{Topic: "jobs", Value: []byte(value)})
 		noFailure(t, err)
 		r := takeOne(t, c)
 		same(t, []string{string(r.Record.Value)}, value)
-		noFailure(t, r.Accept(), c.Commit(testContext(t), r))
+		noFailure(t, r.Accept(), c.Commit(testwait.Context(t), r))
 	}
 	process("first")
 	for id := 1; id <= 3; id++ {
 		noFailure(t, cluster.Node(id).Stop())
 		process(fmt.Sprint("without node ", id))
 		noFailure(t, cluster.Node(id).Restart())
-		eventually(t, "all replicas are in sync", func() bool {
-			partitions, err := producer.PartitionsFor(testContext(t), "jobs")
+		testwait.Until(t, "all replicas are in sync", func() bool {
+			partitions, err := producer.PartitionsFor(testwait.Context(t), "jobs")
 			return err == nil && len(partitions[0].InSync) == 3
 		})
 	}
@@ -391,7 +400,7 @@ func testShareGroupsOff(t *testing.T, node *kafkatest.Node) {
 		return errors.Is(err, client.ErrUnsupportedVersion) && strings.Contains(err.Error(), "share.version")
 	}
 	q.handle(kmsg.ShareGroupHeartbeat, responding(func(r *kmsg.ShareGroupHeartbeatResponse) { r.ErrorCode = kerr.UnsupportedVersion.Code }))
-	_, err := q.member().Poll(testContext(t))
+	_, err := q.member().Poll(testwait.Context(t))
 	errorIs(t, err, isOff, "that share groups are disabled")
 
 	q.handle(kmsg.ShareGroupHeartbeat, nil)
@@ -399,6 +408,6 @@ func testShareGroupsOff(t *testing.T, node *kafkatest.Node) {
 	older.handle(kmsg.ApiVersions, altering(func(r *kmsg.ApiVersionsResponse) {
 		r.ApiKeys = slices.DeleteFunc(r.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey >= kmsg.ShareGroupHeartbeat.Int16() })
 	}))
-	_, err = older.member().Poll(testContext(t))
+	_, err = older.member().Poll(testwait.Context(t))
 	errorIs(t, err, isOff, "that the broker lacks share groups")
 }

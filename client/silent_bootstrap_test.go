@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -32,7 +34,7 @@ func stallFirst(stalled func(ctx context.Context, address string) (net.Conn, err
 
 func TestANewClientDoesNotWaitForASilentBootstrapServer(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	_, port, err := net.SplitHostPort(node.Addr())
 	noFailure(t, err)
 	muted := &mutedNetwork{}
@@ -57,14 +59,14 @@ func TestANewClientDoesNotWaitForASilentBootstrapServer(t *testing.T) {
 			t.Parallel()
 			producer, err := client.NewProducer(properties, stallFirst(stalled)...)
 			noFailure(t, err)
-			_, err = producer.SendSync(testContext(t), client.ProducerRecord{Topic: "a"})
+			_, err = producer.SendSync(testwait.Context(t), client.ProducerRecord{Topic: "a"})
 			noFailure(t, err)
-			noFailure(t, producer.CloseContext(testContext(t)))
+			noFailure(t, producer.CloseContext(testwait.Context(t)))
 
 			// franz-go returns to the bootstrap servers after each round of the brokers.
 			consumer := openConsumer(t, properties, stallFirst(stalled)...)
 			for range 8 {
-				_, err := kmsg.NewPtrMetadataRequest().RequestWith(testContext(t), consumer.Conn())
+				_, err := kmsg.NewPtrMetadataRequest().RequestWith(testwait.Context(t), consumer.Conn())
 				noFailure(t, err)
 			}
 		})
@@ -73,7 +75,7 @@ func TestANewClientDoesNotWaitForASilentBootstrapServer(t *testing.T) {
 
 func TestASlowBootstrapServerStillServesItsPartitions(t *testing.T) {
 	t.Parallel()
-	cluster := kafkatest.StartCluster(t, 2, kafkatest.Topic("a", 2))
+	cluster := testnode.StartCluster(t, 2, kafkatest.Topic("a", 2))
 	slow := stallFirst(func(ctx context.Context, address string) (net.Conn, error) {
 		select {
 		case <-time.After(400 * time.Millisecond):
@@ -85,8 +87,8 @@ func TestASlowBootstrapServerStillServesItsPartitions(t *testing.T) {
 	producer, err := client.NewProducer(client.Properties{"bootstrap.servers": strings.Join(cluster.Addrs(), ",")}, slow...)
 	noFailure(t, err)
 	for partition := range int32(2) {
-		_, err = producer.SendSync(testContext(t), client.ProducerRecord{Topic: "a", Partition: &partition})
+		_, err = producer.SendSync(testwait.Context(t), client.ProducerRecord{Topic: "a", Partition: &partition})
 		noFailure(t, err)
 	}
-	noFailure(t, producer.CloseContext(testContext(t)))
+	noFailure(t, producer.CloseContext(testwait.Context(t)))
 }

@@ -6,13 +6,14 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"barnabas/internal/base/testwait"
 )
 
 // A machine that has failed does not respond to a new connection either.
 func TestADialEndsWhenItsBrokerIsFoundSilent(t *testing.T) {
 	const address = "127.0.0.1:1"
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	defer cancel()
+	ctx := testwait.Context(t)
 	stopped, stop := context.WithCancel(ctx)
 	stop() // no probes are sent
 	w := newSilenceWatch()

@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -67,19 +69,19 @@ func (n *mutedNetwork) OnBrokerWrite(broker kgo.BrokerMetadata, _ int16, _ int, 
 // franz-go alone would wait an hour for the response to the first Produce request.
 func TestAProducerGivesUpOnASilentLeaderAndReturnsToIt(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	network := &mutedNetwork{address: node.Addr()}
 	producer, err := client.NewProducer(with(node, "request.timeout.ms", "1000"), network.options(kgo.ProduceRequestTimeout(time.Hour))...)
 	noFailure(t, err)
-	defer func() { noFailure(t, producer.CloseContext(testContext(t))) }()
-	_, err = producer.SendSync(testContext(t), client.ProducerRecord{Topic: "a", Value: []byte("before")})
+	defer func() { noFailure(t, producer.CloseContext(testwait.Context(t))) }()
+	_, err = producer.SendSync(testwait.Context(t), client.ProducerRecord{Topic: "a", Value: []byte("before")})
 	noFailure(t, err)
 
 	network.muted.Store(true)
-	producer.Send(testContext(t), client.ProducerRecord{Topic: "a", Value: []byte("during")}, nil)
-	eventually(t, "the producer avoids the leader", func() bool { return network.refused.Load() > 0 })
+	producer.Send(testwait.Context(t), client.ProducerRecord{Topic: "a", Value: []byte("during")}, nil)
+	testwait.Until(t, "the producer avoids the leader", func() bool { return network.refused.Load() > 0 })
 	network.muted.Store(false)
-	noFailure(t, producer.Flush(testContext(t)))
+	noFailure(t, producer.Flush(testwait.Context(t)))
 	consumer := openConsumer(t, with(node, "auto.offset.reset", "earliest"))
 	noFailure(t, consumer.Assign(a0))
 	same(t, poll(t, consumer, 2), "before", "during")
@@ -87,12 +89,12 @@ func TestAProducerGivesUpOnASilentLeaderAndReturnsToIt(t *testing.T) {
 
 func TestRequestsForAnyBrokerAvoidASilentOne(t *testing.T) {
 	t.Parallel()
-	cluster := kafkatest.StartCluster(t, 3, kafkatest.Topic("a", 1))
+	cluster := testnode.StartCluster(t, 3, kafkatest.Topic("a", 1))
 	network := &mutedNetwork{address: cluster.Addrs()[0]}
 	network.muted.Store(true)
 	consumer := openConsumer(t, client.Properties{"bootstrap.servers": cluster.Addrs()[1], "request.timeout.ms": "1000", "retry.backoff.ms": "1"}, network.options()...)
 	askUntilRefused := func(dials int32) {
-		for ctx := testContext(t); network.refused.Load() < dials && ctx.Err() == nil; {
+		for ctx := testwait.Context(t); network.refused.Load() < dials && ctx.Err() == nil; {
 			_, _ = kmsg.NewPtrMetadataRequest().RequestWith(ctx, consumer.Conn()) // a loaded machine may time out
 		}
 		if network.refused.Load() < dials {

@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -28,7 +30,7 @@ type txnModel struct {
 }
 
 func newTxnModel(t *testing.T, options ...kafkatest.Option) *txnModel {
-	node := kafkatest.Start(t, quickGroups(append(options, kafkatest.Topic("a", 1), kafkatest.Topic("b", 1))...)...)
+	node := testnode.Start(t, quickGroups(append(options, kafkatest.Topic("a", 1), kafkatest.Topic("b", 1))...)...)
 	m := &txnModel{tap: newTap(t, node), reader: openConsumer(t, with(node, "group.id", "g", "enable.auto.commit", "false", "isolation.level", "read_committed"))}
 	noFailure(t, m.reader.Assign(b0))
 	return m
@@ -36,8 +38,9 @@ func newTxnModel(t *testing.T, options ...kafkatest.Option) *txnModel {
 
 // open returns a producer that sends a record only when something asks for it.
 func (m *txnModel) open() *client.Producer {
-	producer := m.producer("transactional.id", "t", "linger.ms", "60000")
-	noFailure(m.t, producer.InitTransactions(testContext(m.t)))
+	// A commit that lets its records linger exceeds max.block.ms.
+	producer := m.producer("transactional.id", "t", "transaction.timeout.ms", longTimeoutMs, "linger.ms", "60000", "max.block.ms", "55000")
+	noFailure(m.t, producer.InitTransactions(testwait.Context(m.t)))
 	return producer
 }
 
@@ -73,7 +76,7 @@ func (m *txnModel) verify(what string) {
 	want := append(m.values, "end")
 	expectEqual(m.t, what, poll(m.t, m.reader, len(want)), want)
 	m.values = nil
-	offsets, err := m.reader.Committed(testContext(m.t), a0)
+	offsets, err := m.reader.Committed(testwait.Context(m.t), a0)
 	noFailure(m.t, err)
 	expectEqual(m.t, what, offsets[a0].Offset, m.offset)
 }
@@ -81,7 +84,7 @@ func (m *txnModel) verify(what string) {
 func TestRecordsAndOffsetsOfATransactionShareItsOutcome(t *testing.T) {
 	t.Parallel()
 	m := newTxnModel(t)
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	producer := m.open()
 	mine := errors.New("mine")
 	for _, steps := range []string{"record", "offsets", "record offsets", "record flush", "offsets record flush", ""} {
@@ -105,7 +108,7 @@ func TestRecordsAndOffsetsOfATransactionShareItsOutcome(t *testing.T) {
 func TestATransactionWithAFailedPartCannotBeCommitted(t *testing.T) {
 	t.Parallel()
 	m := newTxnModel(t)
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	producer := m.open()
 	for _, c := range []struct {
 		key    kmsg.Key
@@ -140,11 +143,11 @@ func TestATransactionWithAFailedPartCannotBeCommitted(t *testing.T) {
 func TestAnAbortThatWasBegunRulesOutTheCommit(t *testing.T) {
 	t.Parallel()
 	m := newTxnModel(t)
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	producer := m.open()
 	release := m.hold(kmsg.Produce)
 	noFailure(t, producer.BeginTransaction(), m.work(ctx, producer, "record"))
-	eventually(t, "the record is in flight", func() bool {
+	testwait.Until(t, "the record is in flight", func() bool {
 		short, cancel := context.WithTimeout(ctx, 20*time.Millisecond)
 		defer cancel()
 		failsWith(t, producer.Flush(short), context.DeadlineExceeded)
@@ -162,7 +165,7 @@ func TestAnAbortThatWasBegunRulesOutTheCommit(t *testing.T) {
 func TestACommitThatTheCoordinatorRejectsIsFatal(t *testing.T) {
 	t.Parallel()
 	m := newTxnModel(t)
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	for _, code := range []*kerr.Error{kerr.UnknownServerError, kerr.ProducerFenced, kerr.InvalidTxnState} {
 		for _, steps := range []string{"offsets", "record"} {
 			m.handle(kmsg.EndTxn, responding(func(r *kmsg.EndTxnResponse) { r.ErrorCode = code.Code }))
@@ -176,7 +179,7 @@ func TestACommitThatTheCoordinatorRejectsIsFatal(t *testing.T) {
 func TestReadCommittedEndsAtAnOpenTransaction(t *testing.T) {
 	t.Parallel()
 	node := startWithRecords(t)
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	producer := newTransactional(t, node)
 	noFailure(t, producer.BeginTransaction())
 	_, err := producer.SendSync(ctx, client.ProducerRecord{Topic: "a", Partition: new(int32(0)), Value: []byte("open")})

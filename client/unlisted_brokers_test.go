@@ -13,8 +13,9 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/adminconn"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/clientopt"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 )
 
 // openLeavingUnlisted returns the connection of an Admin for which no timeout ends within a test.
@@ -33,17 +34,17 @@ func openLeavingUnlisted(t *testing.T, bootstrap string, options ...client.Optio
 // describeThroughEach sends enough requests for franz-go to use each broker and each bootstrap server.
 func describeThroughEach(t *testing.T, conn *adminconn.Conn) {
 	t.Helper()
-	_, err := conn.Metadata(testContext(t), []string{})
+	_, err := conn.Metadata(testwait.Context(t), []string{})
 	noFailure(t, err)
 	for range 16 {
-		_, err := conn.DescribeCluster(testContext(t))
+		_, err := conn.DescribeCluster(testwait.Context(t))
 		noFailure(t, err)
 	}
 }
 
 func TestAnAdminLeavesABootstrapServerThatHangsAfterItHasResponded(t *testing.T) {
 	t.Parallel()
-	network := &mutedNetwork{address: strings.Replace(kafkatest.Start(t).Addr(), "127.0.0.1", "localhost", 1)}
+	network := &mutedNetwork{address: strings.Replace(testnode.Start(t).Addr(), "127.0.0.1", "localhost", 1)}
 	conn := openLeavingUnlisted(t, network.address, network.options()...)
 	describeThroughEach(t, conn)
 	network.muted.Store(true)
@@ -55,7 +56,7 @@ func TestAnAdminLeavesABootstrapServerThatHangsAfterItHasResponded(t *testing.T)
 
 func TestAnAdminLeavesAFencedBrokerWhoseHandshakeHangs(t *testing.T) {
 	t.Parallel()
-	cluster := kafkatest.StartCluster(t, 3)
+	cluster := testnode.StartCluster(t, 3)
 	fenced := cluster.Node(cluster.Controller()%3 + 1)
 	var hanging atomic.Bool
 	dial := kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -74,7 +75,7 @@ func TestAnAdminLeavesAFencedBrokerWhoseHandshakeHangs(t *testing.T) {
 
 func TestAnAdminWaitsForASlowBrokerThatIsLive(t *testing.T) {
 	t.Parallel()
-	cluster := kafkatest.StartCluster(t, 2)
+	cluster := testnode.StartCluster(t, 2)
 	dial := kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
 		if address == cluster.Node(2).Addr() {
 			select {
@@ -85,6 +86,6 @@ func TestAnAdminWaitsForASlowBrokerThatIsLive(t *testing.T) {
 		return new(net.Dialer).DialContext(ctx, network, address)
 	})
 	conn := openLeavingUnlisted(t, cluster.Node(1).Addr(), client.EngineOption(dial))
-	_, err := adminconn.APIVersionsRequest().RequestWith(testContext(t), conn.Engine.Broker(2))
+	_, err := adminconn.APIVersionsRequest().RequestWith(testwait.Context(t), conn.Engine.Broker(2))
 	noFailure(t, err)
 }

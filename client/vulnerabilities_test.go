@@ -13,8 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/security/credentials/jaas"
 	"barnabas/internal/security/credentials/login"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -22,8 +24,8 @@ import (
 // while their leader is replaced, and none that is stored may have another one's bytes.
 func TestCVE_2026_35554_ReleasedBuffersAreNotSent(t *testing.T) {
 	t.Parallel() // it mostly waits
-	cluster := kafkatest.StartCluster(t, 3, kafkatest.Topic("a", 1, "min.insync.replicas=2"), kafkatest.Topic("b", 1))
-	ctx := testContext(t)
+	cluster := testnode.StartCluster(t, 3, kafkatest.Topic("a", 1, "min.insync.replicas=2"), kafkatest.Topic("b", 1))
+	ctx := testwait.Context(t)
 	leader := cluster.Leader("a", 0)
 	first := leader%3 + 1
 	second := (leader+1)%3 + 1
@@ -107,7 +109,7 @@ func TestResponseLengthIsBounded(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer engine.Close()
-	if err := engine.Ping(testContext(t)); !strings.Contains(fmt.Sprint(err), "invalid large response size") {
+	if err := engine.Ping(testwait.Context(t)); !strings.Contains(fmt.Sprint(err), "invalid large response size") {
 		t.Errorf("got %v", err)
 	}
 }
