@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 	"barnabas/serde"
 	"barnabas/streams"
@@ -24,7 +26,7 @@ type interruption struct {
 
 func interrupt(t *testing.T, properties client.Properties, change func(interruption)) interruption {
 	t.Parallel()
-	addr := kafkatest.Start(t, kafkatest.Topic("lines", 1), kafkatest.Topic("counts", 1), kafkatest.Topic("out", 1)).Addr()
+	addr := testnode.Start(t, kafkatest.Topic("lines", 1), kafkatest.Topic("counts", 1), kafkatest.Topic("out", 1)).Addr()
 	admin, err := client.NewAdmin(client.Properties{"bootstrap.servers": addr})
 	check(t, err)
 	t.Cleanup(func() { check(t, admin.Close()) })
@@ -43,7 +45,7 @@ func interrupt(t *testing.T, properties client.Properties, change func(interrupt
 	streams.Aggregate("counts", lines, streams.Count[string]()).Stream().To(countsTopic)
 	in.send("a")
 	start(t, addr, b, properties)
-	eventually(t, "the first record is being processed", stopped.Load)
+	testwait.Until(t, "the first record is being processed", stopped.Load)
 	change(in)
 	return in
 }
@@ -89,7 +91,7 @@ func TestFailedTransactionLeavesNoStateAndIsRepeated(t *testing.T) {
 // The test takes the place of the task's next owner, which has committed the first record.
 func TestTaskThatHasMovedCannotCommit(t *testing.T) {
 	interrupt(t, client.Properties{"commit.interval.ms": "1"}, func(in interruption) {
-		eventually(t, "the member is removed and the offset committed", func() bool {
+		testwait.Until(t, "the member is removed and the offset committed", func() bool {
 			groups, err := in.admin.DescribeConsumerGroups(t.Context(), "app")
 			if members := groups["app"].Members; err == nil && len(members) > 0 {
 				err = in.admin.RemoveMembersFromConsumerGroup(t.Context(), "app", "a test", members...)
@@ -105,7 +107,7 @@ func TestTaskThatHasMovedCannotCommit(t *testing.T) {
 func TestAtLeastOnceWritesTheOutputBeforeTheOffset(t *testing.T) {
 	properties := client.Properties{"processing.guarantee": "at_least_once", "producer.linger.ms": "60000"}
 	in := interrupt(t, properties, func(interruption) {})
-	eventually(t, "the offset is committed", func() bool {
+	testwait.Until(t, "the offset is committed", func() bool {
 		committed, err := in.admin.ListConsumerGroupOffsets(t.Context(), "app")
 		return err == nil && committed[linesPartition].Offset == 1
 	})

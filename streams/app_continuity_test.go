@@ -5,34 +5,24 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 	"barnabas/serde"
 	"barnabas/streams"
 )
 
 // warningLog collects the warnings of an instance.
-type warningLog struct {
-	mu    sync.Mutex
-	lines strings.Builder
-}
-
-func (w *warningLog) Write(line []byte) (int, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.lines.Write(line)
-}
+type warningLog struct{ testwait.Log }
 
 func (w *warningLog) has(text string) bool { return w.count(text) > 0 }
 
 func (w *warningLog) count(text string) int {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return strings.Count(w.lines.String(), text)
+	return strings.Count(w.String(), text)
 }
 
 // deployment is an application with one partition that is started several times.
@@ -45,7 +35,7 @@ type deployment struct {
 }
 
 func newDeployment(t *testing.T) *deployment {
-	addr := kafkatest.Start(t, kafkatest.Topic("lines", 1), kafkatest.Topic("counts", 1)).Addr()
+	addr := testnode.Start(t, testnode.AutoCreateTopics(), kafkatest.Topic("lines", 1), kafkatest.Topic("counts", 1)).Addr()
 	return &deployment{t: t, addr: addr, admin: newAdmin(t, addr), properties: client.Properties{"state.dir": t.TempDir()}}
 }
 
@@ -68,22 +58,20 @@ func (d *deployment) refuses(b *streams.Builder, message string) {
 	app := d.start(b)
 	ended := make(chan error, 1)
 	go func() { ended <- app.wait() }()
-	eventually(d.t, "the application is ready or has ended", func() bool { return len(ended) > 0 || app.Ready() })
+	testwait.Until(d.t, "the application is ready or has ended", func() bool { return len(ended) > 0 || app.Ready() })
 	app.cancel()
 	app.failsWith(d.t, message)
 }
 
 func (d *deployment) accepts(b *streams.Builder) {
 	app := d.start(b)
-	eventually(d.t, "the application is ready", app.Ready)
+	testwait.Until(d.t, "the application is ready", app.Ready)
 	app.stop(d.t)
 }
 
 func (d *deployment) expectWarning(text string) {
 	d.t.Helper()
-	if !d.warnings.has(text) {
-		d.t.Errorf("there is no warning with %q", text)
-	}
+	d.warnings.Await(d.t, text)
 }
 
 // shiftOffsets does what consumer-groups --reset-offsets --all-topics --shift-by does.
@@ -296,7 +284,7 @@ func TestAStoreThatWasRemovedAndAddedAgainIsLogged(t *testing.T) {
 			c.history(d)
 			d.process(countsIn("counts", "total"), "last")
 			if d.warnings.has(warning) != c.warns || d.warnings.has("store=total") != c.warns || d.warnings.has("store=counts") {
-				t.Errorf("want a warning for the store total: %v; got:\n%s", c.warns, d.warnings.lines.String())
+				t.Errorf("want a warning for the store total: %v; got:\n%s", c.warns, d.warnings.String())
 			}
 		})
 	}

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/streams"
 )
 
@@ -53,7 +54,7 @@ func TestExpiredOffsetsPreventTheStartOfAnExactlyOnceCount(t *testing.T) {
 			produceLines(t, d.addr, 1)
 			b, store := wordCount()
 			counts := streams.Query(d.start(b), store)
-			eventually(t, "the last word is counted three times", func() bool {
+			testwait.Until(t, "the last word is counted three times", func() bool {
 				n, _, _ := counts.Get("w9")
 				return n == 3
 			})

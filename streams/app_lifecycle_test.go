@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/streams"
 )
 
@@ -24,7 +25,7 @@ func TestTheListenerSeesAnApplicationFromItsStartToItsEnd(t *testing.T) {
 			}
 		}))
 		if end != nil {
-			eventually(t, "the listener has seen the application run", func() bool { return len(ran) > 0 })
+			testwait.Until(t, "the listener has seen the application run", func() bool { return len(ran) > 0 })
 			end(app)
 		}
 		err := app.wait()
@@ -36,7 +37,7 @@ func TestTheListenerSeesAnApplicationFromItsStartToItsEnd(t *testing.T) {
 	run(func(app *running) { app.stop(t) }, ran+"stopping stopped")
 	run(func(*running) { produce(t, addr, client.ProducerRecord{Topic: "lines", Value: []byte("panic")}) }, ran+"stopping failed")
 	check(t, newAdmin(t, addr).CreatePartitions(t.Context(), "lines", 5))
-	eventually(t, "the topic has grown", func() bool {
+	testwait.Until(t, "the topic has grown", func() bool {
 		described, err := newAdmin(t, addr).DescribeTopics(t.Context(), "lines")
 		return err == nil && len(described["lines"].Partitions) == 5
 	})

@@ -1,10 +1,13 @@
 package streams_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"barnabas/internal/base/testwait"
 )
 
 func TestMetricsByTaskAndStoreAddUpAndEndWithTheApplication(t *testing.T) {
@@ -26,14 +29,14 @@ func TestMetricsByTaskAndStoreAddUpAndEndWithTheApplication(t *testing.T) {
 		return sums
 	}
 	awaitCounts(t, addr, 7)
-	var got map[string]float64
-	eventually(t, "the 7 lines and their 70 words are counted", func() bool {
-		got = sums()
-		return got["task_records_processed_total"] == 77 && got["store_cache_hits_total"]+got["store_cache_misses_total"] == 70
+	testwait.NoError(t, "the counts of the 7 lines and their 70 words", func() error {
+		got := sums()
+		counted := got["task_records_processed_total"] == 77 && got["store_cache_hits_total"]+got["store_cache_misses_total"] == 70
+		if !counted || got["store_cache_misses_total"] < 10 || got["store_cache_hits_total"] == 0 || got["store_reads_total"] < 10 || got["store_cache_bytes"] == 0 {
+			return fmt.Errorf("the sums are %v", got)
+		}
+		return nil
 	})
-	if got["store_cache_misses_total"] < 10 || got["store_cache_hits_total"] == 0 || got["store_reads_total"] < 10 || got["store_cache_bytes"] == 0 {
-		t.Errorf("the sums are %v", got)
-	}
 	app.stop(t)
 	for name := range sums() {
 		if strings.HasPrefix(name, "task_") || strings.HasPrefix(name, "store_") {

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 	"barnabas/serde"
 	"barnabas/streams"
@@ -25,7 +27,7 @@ func visitsByRegion() *streams.Builder {
 }
 
 func startVisitsNode(t *testing.T) string {
-	return kafkatest.Start(t, kafkatest.Topic("visits", 4), kafkatest.Topic("regions", 4), kafkatest.Topic("out", 1)).Addr()
+	return testnode.Start(t, kafkatest.Topic("visits", 4), kafkatest.Topic("regions", 4), kafkatest.Topic("out", 1)).Addr()
 }
 
 // awaitWindows checks that the first windows from begin on all have one count.
@@ -68,13 +70,13 @@ func TestCatchingUpAcrossPartitionsMakesNoRecordLate(t *testing.T) {
 // The consumer learns of the second topic's record late, because its fetches wait for more bytes.
 func TestMaxTaskIdleMergesEveryRecordWithThoseWrittenBeforeIt(t *testing.T) {
 	t.Parallel()
-	cluster := kafkatest.StartCluster(t, 2, kafkatest.Topic("out", 1))
+	cluster := testnode.StartCluster(t, 2, kafkatest.Topic("out", 1))
 	addr := cluster.Addrs()[0]
 	begin := time.Now().Add(-time.Hour).Truncate(time.Second)
 	admin := newAdmin(t, addr)
 	check(t, admin.CreateTopics(t.Context(), client.NewTopic{Name: "visits", Assignments: [][]int32{{1}}}, client.NewTopic{Name: "regions", Assignments: [][]int32{{2}}}))
 	app := start(t, addr, visitsByRegion(), client.Properties{"max.task.idle.ms": "1", "main.consumer.fetch.min.bytes": "1000", "main.consumer.fetch.max.wait.ms": "300"})
-	eventually(t, "the tasks run", app.Ready)
+	testwait.Until(t, "the tasks run", app.Ready)
 	for i := range 4 {
 		key := fmt.Append(nil, i)
 		at := begin.Add(time.Duration(i) * time.Second)
@@ -98,11 +100,15 @@ func TestSteadyTrafficDoesNotStarveARecordThatIsAhead(t *testing.T) {
 		producer.Send(t.Context(), client.ProducerRecord{Topic: "visits", Partition: &partition, Key: []byte("k"), Value: []byte("v"), Timestamp: at}, nil)
 	}
 	awaitCommit := func(partition int32) {
-		eventually(t, fmt.Sprint("partition ", partition, " is processed"), func() bool {
+		// The pause sets the rate of the traffic, which must stay far above one record in max.task.idle.ms.
+		for ctx := testwait.Context(t); ctx.Err() == nil; time.Sleep(5 * time.Millisecond) {
 			visit(1, time.Now().Add(-time.Hour))
-			offsets, _ := admin.ListConsumerGroupOffsets(t.Context(), "app")
-			return offsets[client.TopicPartition{Topic: "visits", Partition: partition}].Offset > 0
-		})
+			offsets, _ := admin.ListConsumerGroupOffsets(ctx, "app")
+			if offsets[client.TopicPartition{Topic: "visits", Partition: partition}].Offset > 0 {
+				return
+			}
+		}
+		t.Fatalf("partition %d is not processed", partition)
 	}
 	awaitCommit(1)
 	visit(0, time.Now())

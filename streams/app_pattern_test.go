@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 	"barnabas/serde"
 	"barnabas/streams"
@@ -34,7 +36,7 @@ func deleteTopic(t *testing.T, addr, topic string) {
 	t.Helper()
 	admin := newAdmin(t, addr)
 	check(t, admin.DeleteTopics(t.Context(), topic))
-	eventually(t, "the broker no longer lists "+topic, func() bool {
+	testwait.Until(t, "the broker no longer lists "+topic, func() bool {
 		names, err := admin.ListTopics(t.Context())
 		return err == nil && !slices.Contains(names, topic)
 	})
@@ -61,14 +63,14 @@ func repartitioned(s streams.Keyed[string, string]) streams.Keyed[string, string
 // One instance checks only every 30 seconds, so it learns of each change from the other.
 func TestInstancesFollowTopicsOfAnySizeBeforeARepartition(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t, kafkatest.Topic("counts", 1)).Addr()
+	addr := testnode.Start(t, testnode.AutoCreateTopics(), kafkatest.Topic("counts", 1)).Addr()
 	createWithWords(t, addr, "in-a", 2)
 	slow, _ := startPatternCount(t, addr, client.Properties{"metadata.max.age.ms": "300000", "auto.offset.reset": "latest"}, repartitioned)
 	awaitCounts(t, addr, 1)
 	quick, _ := startPatternCount(t, addr, client.Properties{"auto.offset.reset": "latest"}, repartitioned)
 	awaitTasks := func(n float64) {
 		t.Helper()
-		eventually(t, "the instances share the tasks", func() bool {
+		testwait.Until(t, "the instances share the tasks", func() bool {
 			tasks := quick.metric(t, "active_tasks")
 			return quick.Ready() && slow.Ready() && tasks > 0 && tasks < n && tasks+slow.metric(t, "active_tasks") == n
 		})
@@ -87,7 +89,7 @@ func TestInstancesFollowTopicsOfAnySizeBeforeARepartition(t *testing.T) {
 
 func TestStateOutlivesMatchingTopicsAndRefusesAnotherSize(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t, kafkatest.Topic("counts", 1)).Addr()
+	addr := testnode.Start(t, testnode.AutoCreateTopics(), kafkatest.Topic("counts", 1)).Addr()
 	app, _ := startPatternCount(t, addr, nil, asItIs)
 	createWithWords(t, addr, "in-a", 2)
 	awaitCounts(t, addr, 1)
@@ -100,7 +102,7 @@ func TestStateOutlivesMatchingTopicsAndRefusesAnotherSize(t *testing.T) {
 
 	deleteTopic(t, addr, "in-b")
 	app, store := startPatternCount(t, addr, nil, asItIs)
-	eventually(t, "the application runs without a topic", app.Ready)
+	testwait.Until(t, "the application runs without a topic", app.Ready)
 	if _, _, err := streams.Query(app, store).Get("w0"); !errors.Is(err, streams.ErrUnavailable) {
 		t.Errorf("a query returned %v", err)
 	}
@@ -112,7 +114,7 @@ func TestStateOutlivesMatchingTopicsAndRefusesAnotherSize(t *testing.T) {
 // Task 0 reads both topics, and the other two tasks run in other threads.
 func TestABacklogInMatchingTopicsFillsEveryWindow(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t, kafkatest.Topic("in-a", 1), kafkatest.Topic("in-b", 3), kafkatest.Topic("out", 1)).Addr()
+	addr := testnode.Start(t, kafkatest.Topic("in-a", 1), kafkatest.Topic("in-b", 3), kafkatest.Topic("out", 1)).Addr()
 	const windows = 50
 	var records []client.ProducerRecord
 	add := func(topic string, partition int32, second int) {
@@ -142,14 +144,14 @@ func TestABacklogInMatchingTopicsFillsEveryWindow(t *testing.T) {
 
 func TestAtLeastOnceGoesOnAfterAMatchingTopicIsDeleted(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t, kafkatest.Topic("in-a", 1), kafkatest.Topic("in-b", 1), kafkatest.Topic("counts", 1)).Addr()
+	addr := testnode.Start(t, testnode.AutoCreateTopics(), kafkatest.Topic("in-a", 1), kafkatest.Topic("in-b", 1), kafkatest.Topic("counts", 1)).Addr()
 	produceWords(t, addr, "in-b")
 	// The commit that the deletion blocks starts a check of the topics.
 	app, store := startPatternCount(t, addr, client.Properties{"processing.guarantee": "at_least_once", "metadata.max.age.ms": "300000"}, asItIs)
 	awaitCommitted := func(topic string) {
 		t.Helper()
 		admin := newAdmin(t, addr)
-		eventually(t, topic+" is committed", func() bool {
+		testwait.Until(t, topic+" is committed", func() bool {
 			offsets, err := admin.ListConsumerGroupOffsets(t.Context(), "app")
 			return err == nil && offsets[client.TopicPartition{Topic: topic}].Offset == 10
 		})
@@ -158,6 +160,6 @@ func TestAtLeastOnceGoesOnAfterAMatchingTopicIsDeleted(t *testing.T) {
 	deleteTopic(t, addr, "in-b")
 	produceWords(t, addr, "in-a")
 	awaitCommitted("in-a")
-	eventually(t, "both topics are counted", func() bool { n, _, _ := streams.Query(app, store).Get("w9"); return n >= 2 })
+	testwait.Until(t, "both topics are counted", func() bool { n, _, _ := streams.Query(app, store).Get("w9"); return n >= 2 })
 	app.stop(t)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/kafkatest"
 	"barnabas/streams"
 )
@@ -57,12 +58,12 @@ func TestOwnerNamesTheInstanceThatHasTheKey(t *testing.T) {
 		windows[self] = streams.QueryWindows(app, streams.WindowStoreOf(windowed)).Owner
 	}
 	produceLines(t, addr, 20)
-	eventually(t, "both instances own keys and agree on the owners", func() bool {
+	testwait.Until(t, "both instances own keys and agree on the owners", func() bool {
 		keys := ownersOf(tables)
 		return len(keys) == 2 && keys["first:80"]+keys["second:80"] == 20 && maps.Equal(keys, ownersOf(windows))
 	})
 	for i := range 20 {
-		eventually(t, "the owner has the key", func() bool {
+		testwait.Until(t, "the owner has the key", func() bool {
 			address, _, err := tables["first:80"](fmt.Sprint(i))
 			if err != nil {
 				return false
@@ -98,7 +99,7 @@ func TestGlobalStoreServesQueriesAndProcessorsAcrossARestart(t *testing.T) {
 			}
 		}, names).To(streams.NewTopic("out", text, text))
 		app := start(t, addr, b, properties)
-		eventually(t, "the application is ready", app.Ready)
+		testwait.Until(t, "the application is ready", app.Ready)
 		got := map[string]string{}
 		check(t, streams.Query(app, names).Each(func(key, value string) bool {
 			got[key] = value

@@ -4,13 +4,15 @@ import (
 	"testing"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 	"barnabas/streams"
 )
 
 // startWithAMissingSink copies the lines to the topic "copies", and those with the value "rare" also to a topic that does not exist.
 func startWithAMissingSink(t *testing.T, sink streams.Topic[string, string], properties client.Properties) (*deployment, *running) {
-	addr := kafkatest.Start(t, kafkatest.Config("auto.create.topics.enable", "false"), kafkatest.Topic("lines", 1), kafkatest.Topic("copies", 1)).Addr()
+	addr := testnode.Start(t, kafkatest.Topic("lines", 1), kafkatest.Topic("copies", 1)).Addr()
 	d := &deployment{t: t, addr: addr, admin: newAdmin(t, addr), properties: properties}
 	b := new(streams.Builder)
 	lines := streams.From(b, linesTopic)
@@ -19,7 +21,7 @@ func startWithAMissingSink(t *testing.T, sink streams.Topic[string, string], pro
 	app := d.start(b)
 	produce(t, addr, client.ProducerRecord{Topic: "lines", Value: []byte("common")})
 	readUntil(t, addr, "copies", func(*client.Record) bool { return true })
-	eventually(t, "the application is ready", app.Ready)
+	testwait.Until(t, "the application is ready", app.Ready)
 	d.expectWarning(sink.Name)
 	return d, app
 }
@@ -34,8 +36,8 @@ func TestAMissingSinkBlocksTheApplicationOnlyFromItsFirstRecordUntilItIsCreated(
 			sink := streams.Topic[string, string]{Name: "absent-sink", Key: text, Value: text, Partition: partition}
 			d, app := startWithAMissingSink(t, sink, client.Properties{"max.block.ms": "600000"})
 			produce(t, d.addr, client.ProducerRecord{Topic: "lines", Value: []byte("rare")})
-			eventually(t, "the log names the topic", func() bool { return d.warnings.has(missingSinkMessage) })
-			eventually(t, "the application has tried three more times", func() bool {
+			d.expectWarning(missingSinkMessage)
+			testwait.Until(t, "the application has tried three more times", func() bool {
 				if app.Ready() {
 					t.Fatal("the application is ready")
 				}
@@ -43,7 +45,7 @@ func TestAMissingSinkBlocksTheApplicationOnlyFromItsFirstRecordUntilItIsCreated(
 			})
 			check(t, d.admin.CreateTopics(t.Context(), client.NewTopic{Name: sink.Name, Partitions: 2}))
 			readUntil(t, d.addr, sink.Name, func(*client.Record) bool { return true })
-			eventually(t, "the application is ready again", app.Ready)
+			testwait.Until(t, "the application is ready again", app.Ready)
 			app.stop(t)
 		})
 	}

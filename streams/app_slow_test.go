@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 	"barnabas/streams"
 )
@@ -26,7 +28,7 @@ func TestSlowStepCommitsAsItGoesAndTheStopCommitsTheRest(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			addr := kafkatest.Start(t, kafkatest.Topic("lines", 1), kafkatest.Topic("out", 1)).Addr()
+			addr := testnode.Start(t, kafkatest.Topic("lines", 1), kafkatest.Topic("out", 1)).Addr()
 			input := make([]client.ProducerRecord, records)
 			for i := range input {
 				input[i] = client.ProducerRecord{Topic: "lines", Key: fmt.Append(nil, i), Value: []byte("v")}
@@ -49,7 +51,7 @@ func TestSlowStepCommitsAsItGoesAndTheStopCommitsTheRest(t *testing.T) {
 			if calls.Load() == records {
 				t.Fatal("all records were processed before the stop")
 			}
-			eventually(t, "each processed record is committed", func() bool {
+			testwait.Until(t, "each processed record is committed", func() bool {
 				committed, err := admin.ListConsumerGroupOffsets(t.Context(), "app")
 				check(t, err)
 				return committed[client.TopicPartition{Topic: "lines"}].Offset == calls.Load()

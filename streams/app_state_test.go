@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/streams"
 	"barnabas/streams/internal/state/disk"
 )
@@ -42,11 +43,9 @@ func TestMetricsCountTheWork(t *testing.T) {
 	produceLines(t, addr, 7)
 	app := startWordCount(t, addr, nil)
 	awaitCounts(t, addr, 7)
-	eventually(t, "the application is ready and has committed", func() bool { return app.Ready() && app.metric(t, "commits_total") >= 2 })
+	testwait.Until(t, "the application is ready and has committed", func() bool { return app.Ready() && app.metric(t, "commits_total") >= 2 })
 	for name, want := range map[string]float64{"records_processed_total": 77, "assigned_tasks": 8, "active_tasks": 8, "standby_tasks": 0, "restored_records_total": 0} {
-		if got := app.metric(t, name); got != want {
-			t.Errorf("%s is %v, want %v", name, got, want)
-		}
+		testwait.Equal(t, name, want, func() float64 { return app.metric(t, name) })
 	}
 	app.stop(t)
 	if app.Ready() || app.metric(t, "active_tasks") != 0 {
@@ -60,13 +59,13 @@ func TestAStandbyTakesOverWithoutRestoring(t *testing.T) {
 	properties := client.Properties{"num.standby.replicas": "1"}
 	first := startWordCount(t, addr, properties)
 	second := startWordCount(t, addr, properties)
-	eventually(t, "both instances have tasks and standbys", func() bool {
+	testwait.Until(t, "both instances have tasks and standbys", func() bool {
 		return first.Ready() && second.Ready() && first.metric(t, "standby_tasks") == 2 && second.metric(t, "standby_tasks") == 2
 	})
 	produceLines(t, addr, 1)
 	awaitCounts(t, addr, 1)
 	restored := func(r *running) float64 { return r.metric(t, "restored_records_total") }
-	eventually(t, "the standbys have all ten words", func() bool { return restored(first)+restored(second) == 10 })
+	testwait.Until(t, "the standbys have all ten words", func() bool { return restored(first)+restored(second) == 10 })
 	before := restored(second)
 	first.stop(t)
 	produceLines(t, addr, 1)
@@ -84,9 +83,7 @@ func TestAStoreInMemoryIsRestoredAtEachStart(t *testing.T) {
 		app := startWordCount(t, addr, properties, streams.InMemory())
 		produceLines(t, addr, 1)
 		awaitCounts(t, addr, int64(round+1))
-		if got := app.metric(t, "restored_records_total"); got != float64(10*round) {
-			t.Errorf("start %d restored %v records", round+1, got)
-		}
+		testwait.Equal(t, "the restored records", float64(10*round), func() float64 { return app.metric(t, "restored_records_total") })
 		app.stop(t)
 	}
 }
@@ -100,7 +97,7 @@ func TestStateReachesTheDiskWithoutAStop(t *testing.T) {
 	startWordCount(t, addr, client.Properties{"state.dir": dir})
 	awaitCounts(t, addr, 1)
 	image := filepath.Join(t.TempDir(), "image")
-	eventually(t, "a copy of the directory has the stores", func() bool {
+	testwait.Until(t, "a copy of the directory has the stores", func() bool {
 		check(t, os.RemoveAll(image))
 		if tables, _ := filepath.Glob(filepath.Join(dir, "app", "pebble", "*.sst")); len(tables) == 0 || os.CopyFS(image, os.DirFS(dir)) != nil {
 			return false
@@ -120,7 +117,7 @@ func TestTwoInstancesCannotShareAStateDirectory(t *testing.T) {
 	t.Parallel()
 	addr := startNode(t)
 	properties := client.Properties{"state.dir": t.TempDir()}
-	eventually(t, "the first instance runs", startWordCount(t, addr, properties).Ready)
+	testwait.Until(t, "the first instance runs", startWordCount(t, addr, properties).Ready)
 	startWordCount(t, addr, properties).failsWith(t, "each instance needs its own state.dir")
 	produceLines(t, addr, 1)
 	awaitCounts(t, addr, 1)

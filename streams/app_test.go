@@ -9,9 +9,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 	"barnabas/serde"
 	"barnabas/streams"
@@ -78,19 +79,6 @@ func start(t *testing.T, bootstrap string, b *streams.Builder, properties client
 	return r
 }
 
-// keepOldRecords is for tests whose timestamps lie in 1970. Retention would delete their input
-// at its first check, 30 seconds after the node starts.
-var keepOldRecords = kafkatest.Config("log.retention.ms", "-1")
-
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(90 * time.Second); !holds(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting until %s", what)
-		}
-	}
-}
-
 func produce(t *testing.T, bootstrap string, records ...client.ProducerRecord) {
 	t.Helper()
 	p, err := client.NewProducer(client.Properties{"bootstrap.servers": bootstrap})
@@ -123,8 +111,7 @@ func readUntil(t *testing.T, bootstrap, topic string, done func(*client.Record) 
 		t.Fatal(err)
 	}
 	defer func() { _ = c.Close() }()
-	ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
-	defer cancel()
+	ctx := testwait.Context(t)
 	infos, err := c.PartitionsFor(ctx, topic)
 	var partitions []client.TopicPartition
 	for _, info := range infos {
@@ -161,7 +148,7 @@ func awaitCounts(t *testing.T, bootstrap string, want int64) {
 }
 
 func startNode(t *testing.T, more ...kafkatest.Option) string {
-	return kafkatest.Start(t, append(more, kafkatest.Topic("lines", 4), kafkatest.Topic("counts", 2))...).Addr()
+	return testnode.Start(t, append(more, kafkatest.Topic("lines", 4), kafkatest.Topic("counts", 2))...).Addr()
 }
 
 func TestCountsContinueAfterARestart(t *testing.T) {
@@ -212,7 +199,7 @@ func TestTasksMoveBetweenInstancesAndQueriesFollow(t *testing.T) {
 				awaitCounts(t, addr, int64(10*(round+1)))
 			}
 			_, secondView := join("second")
-			eventually(t, "each word is on one instance, and the other names it", func() bool {
+			testwait.Until(t, "each word is on one instance, and the other names it", func() bool {
 				onSecond := 0
 				for i := range 10 {
 					word := fmt.Sprint("w", i)
@@ -244,7 +231,7 @@ func TestTasksMoveBetweenInstancesAndQueriesFollow(t *testing.T) {
 
 func TestPanicStopsTheApplicationAndCommitsNothingOfItsRecord(t *testing.T) {
 	t.Parallel()
-	addr := startNode(t)
+	addr := startNode(t, kafkatest.Topic("dead", 1))
 	produce(t, addr, client.ProducerRecord{Topic: "lines", Partition: new(int32(2)), Value: []byte("w0 w1 panic")})
 	b, _ := wordCount()
 	failure, ok := errors.AsType[*streams.RecordError](start(t, addr, b, nil).wait())

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 	"barnabas/streams"
 )
@@ -38,7 +40,7 @@ func TestRepartitionTopicsArePurged(t *testing.T) {
 	startWordCount(t, addr, client.Properties{"repartition.purge.interval.ms": "100"})
 	awaitCounts(t, addr, 10)
 	admin := newAdmin(t, addr)
-	eventually(t, "all 100 words are deleted", func() bool {
+	testwait.Until(t, "all 100 words are deleted", func() bool {
 		deleted := int64(0)
 		for p := range int32(4) {
 			words := client.TopicPartition{Topic: "app-words-repartition", Partition: p}
@@ -67,7 +69,7 @@ func TestLocalStateIsDroppedWithItsChangelog(t *testing.T) {
 	b, store := wordCount()
 	view := streams.Query(start(t, addr, b, properties), store)
 	produceLines(t, addr, 1)
-	eventually(t, "the count has started again", func() bool { n, _, _ := view.Get("w0"); return n == 1 })
+	testwait.Until(t, "the count has started again", func() bool { n, _, _ := view.Get("w0"); return n == 1 })
 }
 
 func TestDeletingAnInternalTopicStopsTheApplication(t *testing.T) {
@@ -103,14 +105,14 @@ func TestASourceTopicGrows(t *testing.T) {
 	stateless.stop(t)
 
 	stateful := startWordCount(t, addr, watchful)
-	eventually(t, "the stateful application runs", stateful.Ready)
+	testwait.Until(t, "the stateful application runs", stateful.Ready)
 	check(t, admin.CreatePartitions(t.Context(), "lines", 6))
 	stateful.failsWith(t, "has 5 partitions, but the source topics now need 6")
 }
 
 func TestASourceTopicIsCreatedAgainAndThenDeleted(t *testing.T) {
 	t.Parallel()
-	addr := startNode(t)
+	addr := startNode(t, testnode.AutoCreateTopics())
 	admin := newAdmin(t, addr)
 	app := startCopy(t, addr)
 	awaitCopy(t, addr, 0, "old")
@@ -123,7 +125,7 @@ func TestASourceTopicIsCreatedAgainAndThenDeleted(t *testing.T) {
 
 func TestAMissingSourceTopicIsNamed(t *testing.T) {
 	t.Parallel()
-	startWordCount(t, kafkatest.Start(t).Addr(), nil).failsWith(t, "these source topics do not exist: [lines]")
+	startWordCount(t, testnode.Start(t, testnode.AutoCreateTopics()).Addr(), nil).failsWith(t, "these source topics do not exist: [lines]")
 }
 
 // retries counts the log lines of an instance that tries again.
@@ -142,7 +144,7 @@ func (r *retries) logger() streams.Option {
 
 func TestAMissingOutputTopicIsAwaitedForTaskTimeout(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t, kafkatest.Topic("lines", 4), kafkatest.Config("auto.create.topics.enable", "false")).Addr()
+	addr := testnode.Start(t, kafkatest.Topic("lines", 4)).Addr()
 	produceLines(t, addr, 2)
 	properties := client.Properties{"max.block.ms": "300", "task.timeout.ms": "1000"}
 	startWordCount(t, addr, properties).failsWith(t, "no success within task.timeout.ms")
@@ -151,14 +153,14 @@ func TestAMissingOutputTopicIsAwaitedForTaskTimeout(t *testing.T) {
 	b, _ := wordCount()
 	// This instance has to succeed, and a busy machine needs more than 300 ms to start a producer.
 	start(t, addr, b, client.Properties{"max.block.ms": "5000", "task.timeout.ms": "300000"}, failed.logger())
-	eventually(t, "a write has failed", func() bool { return failed.Load() > 0 })
+	testwait.Until(t, "a write has failed", func() bool { return failed.Load() > 0 })
 	check(t, newAdmin(t, addr).CreateTopics(t.Context(), client.NewTopic{Name: "counts"}))
 	awaitCounts(t, addr, 2)
 }
 
 func TestAnApplicationWaitsForItsBroker(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("lines", 4), kafkatest.Topic("counts", 2))
+	node := testnode.Start(t, kafkatest.Topic("lines", 4), kafkatest.Topic("counts", 2))
 	produceLines(t, node.Addr(), 2)
 	check(t, node.Stop())
 	properties := client.Properties{"admin.default.api.timeout.ms": "500", "admin.request.timeout.ms": "500", "task.timeout.ms": "0"}
@@ -169,7 +171,7 @@ func TestAnApplicationWaitsForItsBroker(t *testing.T) {
 	b, _ := wordCount()
 	delete(properties, "task.timeout.ms")
 	start(t, node.Addr(), b, properties, failed.logger())
-	eventually(t, "an attempt has failed", func() bool { return failed.Load() > 0 })
+	testwait.Until(t, "an attempt has failed", func() bool { return failed.Load() > 0 })
 	check(t, node.Restart())
 	awaitCounts(t, node.Addr(), 2)
 	check(t, node.Crash())
@@ -192,7 +194,7 @@ func TestRunLeavesNoGoroutine(t *testing.T) {
 		app = start(t, addr, visitsByRegion(), client.Properties{"num.stream.threads": "2", "max.task.idle.ms": "1"})
 	})
 	produce(t, addr, client.ProducerRecord{Topic: "regions", Key: []byte("k"), Value: []byte("north")})
-	eventually(t, "the application has committed", func() bool { return app.metric(t, "commits_total") > 0 && labelled() })
+	testwait.Until(t, "the application has committed", func() bool { return app.metric(t, "commits_total") > 0 && labelled() })
 	app.stop(t)
-	eventually(t, "its goroutines have ended", func() bool { return !labelled() })
+	testwait.Until(t, "its goroutines have ended", func() bool { return !labelled() })
 }

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 	"barnabas/serde"
 	"barnabas/streams"
@@ -360,17 +362,17 @@ func TestTableJoinsConvergeOnABroker(t *testing.T) {
 	for seed, guarantee := range []string{"exactly_once_v2", "at_least_once"} {
 		t.Run(guarantee, func(t *testing.T) {
 			t.Parallel()
-			options := []kafkatest.Option{keepOldRecords, kafkatest.Topic("out", 1)}
+			options := []kafkatest.Option{kafkatest.Topic("out", 1)}
 			for name, n := range joinInputs {
 				options = append(options, kafkatest.Topic(name, int(n)))
 			}
-			addr := kafkatest.Start(t, options...).Addr()
+			addr := testnode.Start(t, options...).Addr()
 			random := rand.New(rand.NewPCG(uint64(seed), 1))
 			var inputs []client.ProducerRecord
 			// The second instance restores all stores from their changelogs.
 			for round := range 2 {
 				app := start(t, addr, modelJoins(), client.Properties{"processing.guarantee": guarantee, "num.stream.threads": "2"})
-				eventually(t, "the application runs", app.Ready)
+				testwait.Until(t, "the application runs", app.Ready)
 				for range 10 {
 					rows := randomRows(random, 40, 12)
 					produce(t, addr, rows...)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 	"barnabas/serde"
 	"barnabas/streams"
@@ -178,7 +179,7 @@ func TestSkippedRecordLeavesNoTraceInAJoin(t *testing.T) {
 
 func TestStreamJoinKeepsDuplicatesAcrossRestoration(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t, keepOldRecords, kafkatest.Topic("in", 2), kafkatest.Topic("other", 2), kafkatest.Topic("out", 1)).Addr()
+	addr := testnode.Start(t, kafkatest.Topic("in", 2), kafkatest.Topic("other", 2), kafkatest.Topic("out", 1)).Addr()
 	record := func(topic, key, value string, timeMs int64) client.ProducerRecord {
 		return client.ProducerRecord{Topic: topic, Partition: new(int32(1)), Key: []byte(key), Value: []byte(value), Timestamp: time.UnixMilli(timeMs)}
 	}

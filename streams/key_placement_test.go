@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 	"barnabas/serde"
 	"barnabas/streams"
@@ -116,12 +118,12 @@ func TestKeysThatCannotMeetAreReported(t *testing.T) {
 			streams.Lookup(left, table, streams.Inner)
 		}
 	}
-	bootstrap := kafkatest.Start(t, topics...).Addr()
+	bootstrap := testnode.Start(t, topics...).Addr()
 	produce(t, bootstrap, records...)
 	log := new(placementLog)
 	started := time.Now()
 	app := start(t, bootstrap, b, nil, streams.Logger(slog.New(slog.NewTextHandler(log, nil))))
-	eventually(t, "all records are read", func() bool { return decoded.Load() >= int64(len(records)) })
+	testwait.Until(t, "all records are read", func() bool { return decoded.Load() >= int64(len(records)) })
 	app.stop(t)
 	most := partitions * (1 + int(time.Since(started)/time.Minute))
 	for topic, cause := range causes {

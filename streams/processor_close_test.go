@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 	"barnabas/streams"
 	"barnabas/streams/streamstest"
@@ -21,7 +23,7 @@ func withProcessor(open streams.Processor[string, string, string, string], store
 
 func TestProcessorIsClosedOnEveryWayThatItsTaskEnds(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t, kafkatest.Topic("lines", 2), kafkatest.Topic("out", 1)).Addr()
+	addr := testnode.Start(t, kafkatest.Topic("lines", 2), kafkatest.Topic("out", 1)).Addr()
 	var opened, closed atomic.Int64
 	var failToOpen atomic.Bool
 	run := func() *running {
@@ -47,9 +49,9 @@ func TestProcessorIsClosedOnEveryWayThatItsTaskEnds(t *testing.T) {
 		}
 	}
 	first := run()
-	eventually(t, "both tasks run", func() bool { return opened.Load() == 2 })
+	testwait.Until(t, "both tasks run", func() bool { return opened.Load() == 2 })
 	second := run()
-	eventually(t, "a task has moved", func() bool { return opened.Load() > 2 && opened.Load()-closed.Load() == 2 })
+	testwait.Until(t, "a task has moved", func() bool { return opened.Load() > 2 && opened.Load()-closed.Load() == 2 })
 	second.stop(t)
 	produce(t, addr, client.ProducerRecord{Topic: "lines", Value: []byte("v")})
 	if first.wait() == nil {
@@ -65,7 +67,7 @@ func TestProcessorIsClosedOnEveryWayThatItsTaskEnds(t *testing.T) {
 
 func TestRecordThatTheEndOfTheLifetimeInterruptsIsNotSkipped(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t, kafkatest.Topic("lines", 1), kafkatest.Topic("out", 1)).Addr()
+	addr := testnode.Start(t, kafkatest.Topic("lines", 1), kafkatest.Topic("out", 1)).Addr()
 	produce(t, addr, client.ProducerRecord{Topic: "lines", Value: []byte("v")})
 	for range 2 {
 		var waiting atomic.Bool
@@ -79,7 +81,7 @@ func TestRecordThatTheEndOfTheLifetimeInterruptsIsNotSkipped(t *testing.T) {
 				return errors.New("an error that does not wrap the context's")
 			}
 		}), nil, streams.OnError(func(*streams.RecordError) streams.Action { return streams.Skip }))
-		eventually(t, "the record is being processed", waiting.Load)
+		testwait.Until(t, "the record is being processed", waiting.Load)
 		app.stop(t)
 	}
 }

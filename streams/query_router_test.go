@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/kafkatest"
 	"barnabas/streams"
 )
@@ -103,7 +104,7 @@ func TestOneInstanceFindsKeysOfAnyPartitioner(t *testing.T) {
 	t.Parallel()
 	for name, queries := range startPlaced(t, startPlacedNode(t), "only:80") {
 		for _, q := range queries {
-			eventually(t, "the store has all keys", func() bool { return q.size() == placedKeys })
+			testwait.Until(t, "the store has all keys", func() bool { return q.size() == placedKeys })
 			for i := range 2 * placedKeys {
 				if found, err := q.get(fmt.Sprint(i)); found != (i < placedKeys) || err != nil {
 					t.Fatalf("topic %s, key %d: %v, %v", name, i, found, err)
@@ -169,14 +170,8 @@ func TestTwoInstancesNeverDenyAKeyThatOneHas(t *testing.T) {
 	for name := range placedInputs {
 		for i := range first[name] {
 			instances := map[string]keyQuery{"first:80": first[name][i], "second:80": second[name][i]}
-			reported := ""
-			eventually(t, "both instances give right results for topic "+name, func() bool {
-				err := checkShared(instances, name == "murmur2" || name == "named")
-				if err != nil && err.Error() != reported {
-					reported = err.Error()
-					t.Log(name, reported)
-				}
-				return err == nil
+			testwait.NoError(t, "right results of both instances for topic "+name, func() error {
+				return checkShared(instances, name == "murmur2" || name == "named")
 			})
 		}
 	}

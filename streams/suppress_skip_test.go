@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 	"barnabas/streams"
 )
@@ -15,7 +17,7 @@ import (
 // Both updates must precede one commit. That takes a broker, since streamstest commits after each record.
 func TestASkippedUpdateIsNotInTheChangelogOfASuppression(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t, kafkatest.Topic("in", 1)).Addr()
+	addr := testnode.Start(t, kafkatest.Topic("in", 1)).Addr()
 	r := newWindowRig(t)
 	table := r.in.ToTable("table")
 	table.Suppress("held", time.Hour)
@@ -34,7 +36,7 @@ func TestASkippedUpdateIsNotInTheChangelogOfASuppression(t *testing.T) {
 		skipped.Store(true)
 		return streams.Skip
 	}))
-	eventually(t, "the second update is skipped", skipped.Load)
+	testwait.Until(t, "the second update is skipped", skipped.Load)
 	app.stop(t)
 	readUntil(t, addr, "app-held-store-changelog", func(record *client.Record) bool {
 		if !bytes.Contains(record.Value, []byte("accepted")) || bytes.Contains(record.Value, []byte("skipped")) {

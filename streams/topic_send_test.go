@@ -9,13 +9,14 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 	"barnabas/serde"
 	"barnabas/streams"
 )
 
 func startProducer(t *testing.T, partitions int) (addr string, producer *client.Producer) {
-	addr = kafkatest.Start(t, kafkatest.Topic("typed", partitions)).Addr()
+	addr = testnode.Start(t, kafkatest.Topic("typed", partitions)).Addr()
 	producer, err := client.NewProducer(client.Properties{"bootstrap.servers": addr})
 	if err != nil {
 		t.Fatal(err)

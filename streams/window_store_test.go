@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 	"barnabas/serde"
 	"barnabas/streams"
@@ -177,7 +179,7 @@ func TestWindowsAndTheirBufferAreRestored(t *testing.T) {
 	for name, options := range map[string][]streams.StoreOption{"disk": nil, "memory": {streams.InMemory()}} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			addr := kafkatest.Start(t, keepOldRecords, kafkatest.Topic("in", 1), kafkatest.Topic("out", 1)).Addr()
+			addr := testnode.Start(t, kafkatest.Topic("in", 1), kafkatest.Topic("out", 1)).Addr()
 			r := newWindowRig(t)
 			key := streams.SessionSerde(text)
 			stored := streams.NewSessionStore("stored", text, text, time.Hour, options...)
@@ -192,7 +194,7 @@ func TestWindowsAndTheirBufferAreRestored(t *testing.T) {
 				app := start(t, addr, r.builder, client.Properties{"state.dir": stateDir})
 				at := begin + []int64{0, 1000, 20_000, 40_000}[round]
 				produce(t, addr, client.ProducerRecord{Topic: "in", Key: []byte("a"), Value: []byte("v"), Timestamp: time.UnixMilli(at)})
-				eventually(t, "the store has every record", func() bool {
+				testwait.Until(t, "the store has every record", func() bool {
 					found, _ := fetchWindows(streams.QueryWindows(app, stored), "a", begin, at)
 					return len(found) == round+1
 				})

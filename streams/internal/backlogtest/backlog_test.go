@@ -1,6 +1,7 @@
 package backlogtest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -14,17 +15,19 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 var (
 	firstSeed = flag.Uint64("seed", 1, "the first seed")
-	seeds     = flag.Uint64("seeds", 4, "the number of seeds")
+	seeds     = flag.Uint64("seeds", 0, "the number of seeds; by default each test has its own")
 	visits    = flag.Int("visits", 6000, "the number of visits in the day")
 )
 
 func TestBacklogGivesTheResultsOfLiveInput(t *testing.T) {
-	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seeds, 4); seed++ {
 		// Twelve seeds in a row have all combinations.
 		threads := 1 + int(seed%4)
 		instances := 1 + int(seed%3)
@@ -34,7 +37,7 @@ func TestBacklogGivesTheResultsOfLiveInput(t *testing.T) {
 			for _, name := range []string{"visits", "payments", "badges", "logins", "levels"} {
 				topics = append(topics, kafkatest.Topic(name, partitions))
 			}
-			addr := kafkatest.Start(t, append(topics, kafkatest.Topic("out", 1))...).Addr()
+			addr := testnode.Start(t, append(topics, kafkatest.Topic("out", 1))...).Addr()
 			d := newDay(random, *visits)
 			produce(t, addr, d.records)
 			var crashes atomic.Int64
@@ -95,7 +98,7 @@ func readOutput(t *testing.T, addr string, done func(*client.Record) bool) error
 	}
 	defer func() { _ = c.Close() }()
 	for err = c.Assign(client.TopicPartition{Topic: "out"}); err == nil; {
-		ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), testwait.Limit)
 		var records client.Records
 		records, err = c.Poll(ctx)
 		cancel()

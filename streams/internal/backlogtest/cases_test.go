@@ -15,6 +15,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 	"barnabas/streams"
 )
@@ -33,7 +35,7 @@ func inPartition(partition int32, r client.ProducerRecord) client.ProducerRecord
 }
 
 func startNode(t *testing.T, partitions int) string {
-	return kafkatest.Start(t, kafkatest.Topic("left", partitions), kafkatest.Topic("right", partitions), kafkatest.Topic("out", 1)).Addr()
+	return testnode.Start(t, kafkatest.Topic("left", partitions), kafkatest.Topic("right", partitions), kafkatest.Topic("out", 1)).Addr()
 }
 
 // start runs an application until the test ends.
@@ -68,17 +70,6 @@ func metric(t *testing.T, app *streams.App, name string) float64 {
 	}
 	t.Fatalf("there is no metric %s", name)
 	return 0
-}
-
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
-	defer cancel()
-	for ; !holds(); time.Sleep(5 * time.Millisecond) {
-		if ctx.Err() != nil {
-			t.Fatalf("timed out waiting until %s", what)
-		}
-	}
 }
 
 // swappedLeft reads the topic left with its values as keys. step is called for each record.
@@ -162,12 +153,12 @@ func TestLaggingInputHoldsResultsBackAndAnIdleOneDoesNot(t *testing.T) {
 		}
 	})
 	app := start(t, addr, b, client.Properties{"num.stream.threads": "6"}, t.Output())
-	eventually(t, "the metrics show the lagging input", func() bool {
+	testwait.Until(t, "the metrics show the lagging input", func() bool {
 		return metric(t, app, "records_processed_total") == 4 && metric(t, app, "held_tasks") == 1 && metric(t, app, "upstream_lag_offsets") == 1
 	})
 	unblock()
 	awaitResults(t, addr, map[string]int{minuteLine("k", 0, 2): 1}, at(4000))
-	eventually(t, "nothing is held", func() bool { return metric(t, app, "held_tasks")+metric(t, app, "upstream_lag_offsets") == 0 })
+	testwait.Until(t, "nothing is held", func() bool { return metric(t, app, "held_tasks")+metric(t, app, "upstream_lag_offsets") == 0 })
 }
 
 func TestRecordThatIsAheadDoesNotWaitForEverForBusyWriters(t *testing.T) {
@@ -181,7 +172,7 @@ func TestRecordThatIsAheadDoesNotWaitForEverForBusyWriters(t *testing.T) {
 	streams.Join("j", swappedLeft(b, func(record) {}), right.ByKey("right", text, text), streams.Inner, streams.JoinWindow{})
 	produce(t, addr, []client.ProducerRecord{recordAt("right", "ahead", "r", 100_000)})
 	start(t, addr, b, client.Properties{"num.stream.threads": "2"}, t.Output())
-	eventually(t, "the record is processed", func() bool {
+	testwait.Until(t, "the record is processed", func() bool {
 		produce(t, addr, []client.ProducerRecord{inPartition(0, recordAt("left", "a", "k", 1)), inPartition(1, recordAt("left", "b", "k", 1))})
 		return seen.Load()
 	})
@@ -207,7 +198,7 @@ func TestRecordThatIsLateInItsOwnPartitionIsCountedAndLogged(t *testing.T) {
 			produce(t, addr, []client.ProducerRecord{inPartition(0, recordAt("left", "a", "k", 3600)), inPartition(0, recordAt("left", "a", "k", 1))})
 			log := &lineCounter{text: "operator=" + name + " topic=app-left-repartition"}
 			app := start(t, addr, b, nil, log)
-			eventually(t, "the record is counted and logged", func() bool { return metric(t, app, "records_late_total") == 1 && log.lines.Load() == 1 })
+			testwait.Until(t, "the record is counted and logged", func() bool { return metric(t, app, "records_late_total") == 1 && log.lines.Load() == 1 })
 		})
 	}
 }
@@ -254,5 +245,5 @@ func TestPunctuatorInOneThreadRunsEachIntervalOfABacklog(t *testing.T) {
 	first := streams.Process(streams.From(b, streams.NewTopic("left", text, text)).Stream, punctuating, streams.NewStore("s", text, text))
 	streams.Process(first.ByKey("again", text, text).Stream, punctuating)
 	start(t, addr, b, nil, t.Output())
-	eventually(t, "both punctuators have run for each hour", func() bool { return calls.Load() == 48 })
+	testwait.Until(t, "both punctuators have run for each hour", func() bool { return calls.Load() == 48 })
 }

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 	"barnabas/streams"
 )
@@ -249,7 +251,7 @@ func (c cycleCase) topology(h hooks) *streams.Builder {
 }
 
 func startCycleNode(t *testing.T) string {
-	return kafkatest.Start(t, kafkatest.Topic("left", 3), kafkatest.Topic("right", 3), kafkatest.Topic("third", 3), kafkatest.Topic("out", 1)).Addr()
+	return testnode.Start(t, kafkatest.Topic("left", 3), kafkatest.Topic("right", 3), kafkatest.Topic("third", 3), kafkatest.Topic("out", 1)).Addr()
 }
 
 // run checks the results of the backlog in one instance.
@@ -274,7 +276,7 @@ func TestCycleSurvivesKills(t *testing.T) {
 		t.Skip("needs -processes; .ci/run long streams sets it")
 	}
 	names := slices.Sorted(maps.Keys(cycleCases))
-	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
+	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seeds, 4); seed++ {
 		name := names[seed%uint64(len(names))]
 		random := rand.New(rand.NewPCG(seed, 0))
 		threads := 1 + random.IntN(4)
@@ -336,7 +338,7 @@ func awaitMembers(t *testing.T, addr string, members int) {
 		t.Fatal(err)
 	}
 	defer func() { _ = admin.Close() }()
-	eventually(t, "all instances have joined", func() bool {
+	testwait.Until(t, "all instances have joined", func() bool {
 		groups, _ := admin.DescribeConsumerGroups(t.Context(), "app")
 		return len(groups["app"].Members) == members
 	})

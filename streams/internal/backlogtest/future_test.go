@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 	"barnabas/streams"
 )
@@ -17,7 +19,7 @@ const noLimit = "9223372036854775807"
 
 func startNodeForAnyTimestamp(t *testing.T) string {
 	const unlimited = "message.timestamp.after.max.ms=" + noLimit
-	return kafkatest.Start(t, kafkatest.Topic("left", 2, unlimited), kafkatest.Topic("right", 2, unlimited), kafkatest.Topic("out", 1)).Addr()
+	return testnode.Start(t, kafkatest.Topic("left", 2, unlimited), kafkatest.Topic("right", 2, unlimited), kafkatest.Topic("out", 1)).Addr()
 }
 
 func TestDroppedTimestampOfNextYearLeavesTheWatermark(t *testing.T) {
@@ -37,7 +39,7 @@ func TestDroppedTimestampOfNextYearLeavesTheWatermark(t *testing.T) {
 	app := start(t, addr, b, client.Properties{"num.stream.threads": "4"}, t.Output())
 	processed := func(records float64) {
 		t.Helper()
-		eventually(t, "the records are processed", func() bool { return metric(t, app, "records_processed_total") == records })
+		testwait.Until(t, "the records are processed", func() bool { return metric(t, app, "records_processed_total") == records })
 	}
 	processed(2)
 	// One writer stops at its record, and then the other gets an hour ahead.
@@ -53,13 +55,13 @@ func TestTimestampOfNextYearThatEndsAWatermarkIsLogged(t *testing.T) {
 	produce(t, addr, []client.ProducerRecord{inPartition(1, recordAt("right", "k", "good", 1)), inPartition(1, recordAt("right", "k", "bad", nextYear))})
 	log := &lineCounter{text: "topic=right partition=1 offset=1 timestamp=" + at(nextYear).UTC().Format("2006-01-02T15")}
 	start(t, addr, minuteJoin(), client.Properties{"topic.message.timestamp.after.max.ms": noLimit}, log)
-	eventually(t, "the record is logged", func() bool { return log.lines.Load() == 1 })
+	testwait.Until(t, "the record is logged", func() bool { return log.lines.Load() == 1 })
 }
 
 // The merge of one thread must not make a partition wait for a record that it will drop.
 func TestDroppedTimestampCostsABacklogNoRecord(t *testing.T) {
 	for _, aheadBy := range []int{600, nextYear} {
-		addr := kafkatest.Start(t, kafkatest.Topic("left", 4, "message.timestamp.after.max.ms="+noLimit), kafkatest.Topic("out", 1)).Addr()
+		addr := testnode.Start(t, kafkatest.Topic("left", 4, "message.timestamp.after.max.ms="+noLimit), kafkatest.Topic("out", 1)).Addr()
 		wrong := inPartition(1, recordAt("left", "wrong", "k", int(time.Since(begin).Seconds())+aheadBy))
 		wrong.Headers = []client.Header{{Key: wrongHeader}}
 		records := []client.ProducerRecord{wrong}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/streams"
 )
 
@@ -52,8 +53,7 @@ func (c idleCase) latencies(t *testing.T, maxTaskIdleMs string) (sorted []time.D
 		apps = append(apps, start(t, addr, c.build(), client.Properties{"processing.guarantee": c.guarantee,
 			"commit.interval.ms": fmt.Sprint(c.commitInterval.Milliseconds()), "max.task.idle.ms": maxTaskIdleMs}, io.Discard))
 	}
-	eventually(t, "the instances share the tasks", func() bool {
-		time.Sleep(100 * time.Millisecond)
+	testwait.Until(t, "the instances share the tasks", func() bool {
 		share := float64(idlePartitions * (c.repartitions + 1) / c.instances)
 		return !slices.ContainsFunc(apps, func(app *streams.App) bool { return metric(t, app, "active_tasks") != share })
 	})

@@ -2,6 +2,7 @@ package backlogtest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -12,6 +13,8 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -32,7 +35,7 @@ func newLiveRun(t *testing.T, in instance, partitions int32) *liveRun {
 	for _, topic := range sourceTopics {
 		options = append(options, kafkatest.Topic(topic, int(partitions), "message.timestamp.after.max.ms="+noLimit))
 	}
-	r := &liveRun{t: t, addr: kafkatest.Start(t, options...).Addr()}
+	r := &liveRun{t: t, addr: testnode.Start(t, options...).Addr()}
 	var err error
 	r.admin, err = client.NewAdmin(client.Properties{"bootstrap.servers": r.addr})
 	check(t, err)
@@ -74,7 +77,7 @@ func (r *liveRun) send(record client.ProducerRecord) {
 
 // awaitCommit waits until the application has committed all that its topics have.
 func (r *liveRun) awaitCommit() {
-	eventually(r.t, "the input is committed", func() bool {
+	testwait.Until(r.t, "the input is committed", func() bool {
 		committed, offsetsErr := r.admin.ListConsumerGroupOffsets(r.t.Context(), "app")
 		ends, endsErr := r.admin.ListOffsets(r.t.Context(), client.LatestOffset, r.inputs...)
 		return offsetsErr == nil && endsErr == nil && !slices.ContainsFunc(r.inputs, func(p client.TopicPartition) bool { return committed[p].Offset < ends[p] })
@@ -135,15 +138,22 @@ func (run trial) liveLines(t *testing.T, name, program string, complete bool) ma
 		r.awaitCommit()
 	}
 	// Results can still wait for a watermark, and a release may never give them.
-	ctx, cancel := context.WithTimeout(t.Context(), map[bool]time.Duration{false: 3 * time.Second, true: time.Minute}[complete])
-	defer cancel()
-	for {
-		lines := countLines(r.output(), run.counts)
-		if ctx.Err() != nil || len(difference(run.want, lines)) == 0 {
-			return lines
-		}
-		time.Sleep(100 * time.Millisecond)
+	limit := 3 * time.Second
+	if complete {
+		limit = testwait.Limit
 	}
+	ctx, cancel := context.WithTimeout(t.Context(), limit)
+	defer cancel()
+	var lines map[string]int
+	// The caller compares the lines, and reports those that are missing.
+	_ = testwait.Poll(ctx, func() error {
+		lines = countLines(r.output(), run.counts)
+		if len(difference(run.want, lines)) > 0 {
+			return errors.New("results are missing")
+		}
+		return nil
+	})
+	return lines
 }
 
 func TestLiveInputLosesNoResultOfARelease(t *testing.T) {

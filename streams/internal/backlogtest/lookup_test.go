@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/streams"
 )
 
@@ -109,7 +110,7 @@ func lookupProperties(t *testing.T, addr string) client.Properties {
 
 // runUntilJoined runs a topology, which takes a step for each result, and stops it after about so many results.
 func runUntilJoined(t *testing.T, topology func(h hooks) *streams.Builder, properties client.Properties, results int64) {
-	ctx, stop := context.WithTimeout(t.Context(), 90*time.Second)
+	ctx, stop := context.WithCancel(testwait.Context(t))
 	defer stop()
 	var joined atomic.Int64
 	b := topology(hooks{onStep: func() {

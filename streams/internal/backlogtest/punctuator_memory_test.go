@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 	"barnabas/streams"
 )
@@ -24,7 +25,7 @@ func liveHeap() int64 {
 func TestPunctuatorThatEmitsAStoreStaysWithinTheBudget(t *testing.T) {
 	requireMeasure(t)
 	const entries, heapShare = 300_000, 40 << 20 // of the default memory.budget.bytes
-	addr := kafkatest.Start(t, kafkatest.Dir(t.TempDir()), kafkatest.Topic("left", 1), kafkatest.Topic("out", 1)).Addr()
+	addr := testnode.Start(t, kafkatest.Dir(t.TempDir()), kafkatest.Topic("left", 1), kafkatest.Topic("out", 1)).Addr()
 	records := make([]client.ProducerRecord, entries)
 	for i := range records {
 		records[i] = recordAt("left", fmt.Sprint(i), "", 0)

@@ -2,7 +2,6 @@ package backlogtest
 
 import (
 	"cmp"
-	"flag"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -19,8 +18,6 @@ import (
 	"barnabas/streams/internal/sim"
 	"barnabas/streams/internal/task"
 )
-
-var schedules = flag.Uint64("schedules", 0, "the number of seeds of the scheduler; by default each scenario gets each clock, live and as a backlog")
 
 // simulation is an application in a simulated cluster, with its output.
 type simulation struct {
@@ -132,15 +129,15 @@ func (c schedule) run(t *testing.T) *simulation {
 // A fault between two stages shows only if a rebalance, a commit or a marker falls into a short moment.
 func TestSchedulerGivesTheResultsOfStagesInManyOrders(t *testing.T) {
 	names := slices.Sorted(maps.Keys(stageCases))
-	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*schedules, 800); seed++ {
+	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seeds, 800); seed++ {
 		c := schedule{seed: seed, scenario: names[seed%uint64(len(names))], clock: correct}
 		t.Run(fmt.Sprintf("seed=%d,%s", seed, c.scenario), func(t *testing.T) { c.run(t) })
 	}
 }
 
-// A failure replays with -run TestScheduler -seed N -schedules 1.
+// By default each scenario gets each clock, live and as a backlog. A failure replays with -run TestScheduler -seed N -seeds 1.
 func TestSchedulerGivesTheResultsOfEachModel(t *testing.T) {
-	n := *schedules
+	n := *seeds
 	if n == 0 {
 		n = uint64(modes * len(clocks) * len(scenarios))
 	}
@@ -166,7 +163,7 @@ func TestSchedulerFindsEachRowThatWasAcknowledgedBeforeItsRecord(t *testing.T) {
 	const records = 60
 	all := liveTopologies()
 	names := slices.Sorted(maps.Keys(all))
-	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*schedules, 8*uint64(len(names))); seed++ {
+	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seeds, 8*uint64(len(names))); seed++ {
 		name := names[seed%uint64(len(names))]
 		t.Run(fmt.Sprintf("seed=%d,%s", seed, name), func(t *testing.T) {
 			c := all[name]
@@ -228,7 +225,7 @@ func (s *simulation) steps(n int) {
 func TestSchedulerFindsARowThatIsDeletedWhileItsRecordIsRepartitioned(t *testing.T) {
 	const records = 40
 	c := liveLookup{rekeyed: true}
-	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*schedules, 24); seed++ {
+	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seeds, 24); seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			s := simulate(t, seed, c.topology(hooks{}), 3, begin, nil)
 			check(t, s.Settle())

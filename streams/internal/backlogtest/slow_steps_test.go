@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/streams"
 )
 
@@ -104,7 +105,7 @@ func (s *slowStep) run(t *testing.T) {
 	stopped := make(chan error, 1)
 	running.Go(func() { stopped <- app.Run(ctx) })
 	committed := watchOffset(t, addr)
-	eventually(t, "the step is slow", func() bool { return s.calls.Load() > s.fastCalls })
+	testwait.Until(t, "the step is slow", func() bool { return s.calls.Load() > s.fastCalls })
 
 	gap := longestGap(committed)
 	stop()
@@ -112,8 +113,8 @@ func (s *slowStep) run(t *testing.T) {
 	select {
 	case err := <-stopped:
 		check(t, err)
-	case <-time.After(time.Minute):
-		t.Fatalf("the application has not stopped after a minute; the longest gap between commits was %v", gap)
+	case <-time.After(testwait.Limit):
+		t.Fatalf("the application has not stopped; the longest gap between commits was %v", gap)
 	}
 	toStop := time.Since(requested)
 	restarts := metric(t, app, "thread_restarts_total")
@@ -133,7 +134,7 @@ func (s *slowStep) run(t *testing.T) {
 		t.Error("the punctuator did not run in time")
 	}
 	if lost == 0 {
-		eventually(t, "each processed record is committed", func() bool { return committed() == s.calls.Load() })
+		testwait.Until(t, "each processed record is committed", func() bool { return committed() == s.calls.Load() })
 	}
 	expectEachKeyOnce(t, addr, committed())
 }

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -21,7 +23,7 @@ func TestRollingUpgradeIsExact(t *testing.T) {
 	for _, topic := range sourceTopics {
 		options = append(options, kafkatest.Topic(topic, partitions))
 	}
-	g := &rollingGroup{t: t, addr: kafkatest.Start(t, options...).Addr()}
+	g := &rollingGroup{t: t, addr: testnode.Start(t, options...).Addr()}
 	d := newDay(rand.New(rand.NewPCG(*firstSeed, 0)), *visits)
 	produce(t, g.addr, d.records)
 	const instances = 3
@@ -30,7 +32,7 @@ func TestRollingUpgradeIsExact(t *testing.T) {
 	}
 	programs := []string{os.Args[0], os.Args[0], os.Args[0], *earlier, *earlier, *earlier}
 	for step, program := range programs {
-		eventually(t, "the next part of the day is processed", func() bool { return committedVisits(t, g.addr) > int64((step+1)**visits/(len(programs)+3)) })
+		testwait.Until(t, "the next part of the day is processed", func() bool { return committedVisits(t, g.addr) > int64((step+1)**visits/(len(programs)+3)) })
 		t.Logf("replacing an instance after %d visits", committedVisits(t, g.addr))
 		g.replace(step%instances, program, 20*time.Millisecond)
 	}

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -51,7 +53,7 @@ func TestRollingUpgradeDoesNotStall(t *testing.T) {
 	if *earlier == "" {
 		t.Skip("needs -earlier; .ci/run long streams builds it")
 	}
-	addr := kafkatest.Start(t, kafkatest.Topic("visits", partitions), kafkatest.Topic("payments", partitions),
+	addr := testnode.Start(t, kafkatest.Topic("visits", partitions), kafkatest.Topic("payments", partitions),
 		kafkatest.Topic("badges", partitions), kafkatest.Topic("logins", partitions), kafkatest.Topic("levels", partitions),
 		kafkatest.Topic("out", 1)).Addr()
 	g := &rollingGroup{t: t, addr: addr}
@@ -84,7 +86,7 @@ func TestRollingUpgradeDoesNotStall(t *testing.T) {
 // awaitVisits waits until the application has committed so many visits.
 func awaitVisits(t *testing.T, addr string, visits int) {
 	t.Helper()
-	eventually(t, "the visits are processed", func() bool { return committedVisits(t, addr) == int64(visits) })
+	testwait.Until(t, "the visits are processed", func() bool { return committedVisits(t, addr) == int64(visits) })
 }
 
 func committedVisits(t *testing.T, addr string) (sum int64) {

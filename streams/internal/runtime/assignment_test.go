@@ -12,7 +12,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/clientkit/groupmember"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 	"barnabas/streams/internal/graph"
 	"barnabas/streams/internal/query"
 	"barnabas/streams/internal/state"
@@ -117,7 +117,7 @@ func TestMemberReportsItsTasksPausesForARebalanceAndNoticesALoss(t *testing.T) {
 			check(t, <-done)
 		}()
 		awaitPlan := func(after *plan) *plan {
-			until(t, "the member has its tasks", func() { _, _ = r.thread.waker.poll(r.working, nil, time.Second) }, func() bool {
+			stepUntil(t, "the member has its tasks", func() { _, _ = r.thread.waker.poll(r.working, nil, time.Second) }, func() bool {
 				p := r.plan.Load()
 				return !p.rebalancing && p.generation != after.generation
 			})
@@ -178,7 +178,7 @@ func TestQueriesReadOnlyTasksThatAreAssignedAndRunning(t *testing.T) {
 
 func TestMemberStaysInTheGroupForTheLastCommitsOfItsThreads(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, kafkatest.Start(t).Addr())
+	r := newRig(t, testnode.Start(t).Addr())
 	r.restorer.publishOffsets()
 	var threads sync.WaitGroup
 	threads.Go(func() {

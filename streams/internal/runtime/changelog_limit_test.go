@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 	"barnabas/streams/internal/graph"
 	"barnabas/streams/internal/state"
@@ -26,7 +28,7 @@ type ageRig struct {
 	*rig
 	spec      *task.StoreSpec
 	changelog client.TopicPartition
-	log       strings.Builder
+	log       testwait.Log
 }
 
 func windowSpec() *task.StoreSpec {
@@ -77,7 +79,7 @@ func (r *ageRig) processAged(hours ...time.Duration) {
 			Timestamp: time.Now().Add(-age * time.Hour)}, nil)
 	}
 	check(r.t, r.writer.Flush(r.working))
-	until(r.t, "the input is processed", r.step, func() bool { return r.processed >= want })
+	stepUntil(r.t, "the input is processed", r.step, func() bool { return r.processed >= want })
 }
 
 func (r *ageRig) commitAged(hours ...time.Duration) {
@@ -93,7 +95,7 @@ func (r *ageRig) limit() int64 {
 
 func (r *ageRig) awaitLimit(want int64) {
 	r.t.Helper()
-	until(r.t, "the limit is "+strconv.FormatInt(want, 10), func() {}, func() bool { return r.limit() == want })
+	testwait.Until(r.t, "the limit is "+strconv.FormatInt(want, 10), func() bool { return r.limit() == want })
 }
 
 func (r *ageRig) setLimitTo(ms int64) {
@@ -114,7 +116,7 @@ func (r *ageRig) restoreFromNothing() {
 	lent := r.thread.tasks[0].replica
 	check(r.t, r.thread.dropAll())
 	check(r.t, lent.wipe())
-	until(r.t, "the task runs", r.step, func() bool { return len(r.thread.tasks) == 1 })
+	stepUntil(r.t, "the task runs", r.step, func() bool { return len(r.thread.tasks) == 1 })
 }
 
 // awaitRetentionCheck returns when the broker has applied the retention to all topics. It waits for three
@@ -123,7 +125,7 @@ func (r *ageRig) awaitRetentionCheck() {
 	for end := range int64(3) {
 		r.writer.Send(r.working, client.ProducerRecord{Topic: r.out.Topic, Timestamp: time.UnixMilli(1)}, nil)
 		check(r.t, r.writer.Flush(r.working))
-		until(r.t, "an old record is deleted", func() {}, func() bool {
+		testwait.Until(r.t, "an old record is deleted", func() bool {
 			starts, err := r.admin.ListOffsets(r.working, client.EarliestOffset, r.out)
 			return err == nil && starts[r.out] > end
 		})
@@ -132,7 +134,7 @@ func (r *ageRig) awaitRetentionCheck() {
 
 func TestWindowsOfAnOldBacklogAreRestored(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Config("log.retention.check.interval.ms", "50"), kafkatest.Config("log.initial.task.delay.ms", "0"))
+	node := testnode.Start(t, kafkatest.Config("log.retention.check.interval.ms", "50"), testnode.Retention())
 	r := newAgeRig(t, node.Addr(), windowSpec())
 	r.processAged(72, 72, 72)
 	r.awaitRetentionCheck() // under at-least-once nothing protects records that await their commit
@@ -145,7 +147,7 @@ func TestWindowsOfAnOldBacklogAreRestored(t *testing.T) {
 
 func TestRetentionIsExtendedUntilEveryTaskHasCaughtUp(t *testing.T) {
 	t.Parallel()
-	r := newAgeRig(t, kafkatest.Start(t).Addr(), windowSpec())
+	r := newAgeRig(t, testnode.Start(t).Addr(), windowSpec())
 	r.setLimitTo(operatorsMs)
 	r.processAged(200, 199, 198, 90, 72)
 	r.expectLogged("extended the limit", 1)
@@ -178,7 +180,7 @@ func TestRetentionIsExtendedUntilEveryTaskHasCaughtUp(t *testing.T) {
 // A shorter retention stands for the time that passes without input.
 func TestRetentionIsExtendedWhenEventTimeStandsStill(t *testing.T) {
 	t.Parallel()
-	r := newAgeRig(t, kafkatest.Start(t).Addr(), windowSpec())
+	r := newAgeRig(t, testnode.Start(t).Addr(), windowSpec())
 	r.commitAged(8)
 	r.keepChangelogs()
 	r.expectLogged("extended the limit", 0)
@@ -190,7 +192,7 @@ func TestRetentionIsExtendedWhenEventTimeStandsStill(t *testing.T) {
 
 func TestRefusedExtensionAndLostWindowsAreReported(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+	node := testnode.Start(t, kafkatest.Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
 		kafkatest.Config("allow.everyone.if.no.acl.found", "true"))
 	r := newAgeRig(t, node.Addr(), windowSpec())
 	allow := client.ACL{ResourceType: "TOPIC", ResourceName: r.changelog.Topic, PatternType: "LITERAL", Principal: "User:*", Host: "*", Operation: "ALL", Permission: "ALLOW"}
@@ -199,7 +201,7 @@ func TestRefusedExtensionAndLostWindowsAreReported(t *testing.T) {
 	deny.Permission = "DENY"
 	check(t, r.admin.CreateACLs(r.working, allow, deny))
 	created := r.limit()
-	until(t, "the ACLs apply", func() {}, func() bool { return isRefusal(r.setLimit(r.working, r.guardOf(r.spec), created)) })
+	testwait.Until(t, "the ACLs apply", func() bool { return isRefusal(r.setLimit(r.working, r.guardOf(r.spec), created)) })
 	r.commitAged(72, 72)
 	r.keepChangelogs()
 	r.expectLogged("brokers may remove changelog records", 1)
@@ -212,7 +214,7 @@ func TestRefusedExtensionAndLostWindowsAreReported(t *testing.T) {
 
 func TestCompactionWaitsForTheVersionsOfABacklog(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t).Addr()
+	addr := testnode.Start(t).Addr()
 	for name, c := range map[string]struct {
 		hours  []time.Duration
 		raised int
@@ -232,7 +234,7 @@ func TestCompactionWaitsForTheVersionsOfABacklog(t *testing.T) {
 
 func TestRepartitionTopicWithARetentionIsReported(t *testing.T) {
 	t.Parallel()
-	r := &ageRig{rig: newRig(t, kafkatest.Start(t).Addr(), "topic.retention.ms=1000000")}
+	r := &ageRig{rig: newRig(t, testnode.Start(t).Addr(), "topic.retention.ms=1000000")}
 	r.config.Log = slog.New(slog.NewTextHandler(&r.log, nil))
 	r.warnOfDeletion()
 	r.expectLogged("WARN", 1)

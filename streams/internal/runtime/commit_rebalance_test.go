@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/clientkit/groupmember"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 	"barnabas/streams/internal/task"
 )
@@ -15,25 +17,20 @@ import (
 func joinGroup(t *testing.T, member *groupmember.Member) client.GroupMetadata {
 	t.Helper()
 	for {
-		select {
-		case event := <-member.Events():
-			switch event := event.(type) {
-			case groupmember.Rebalance:
-				event.Join(groupmember.Protocol{Name: "test"})
-			case groupmember.Assigned:
-				return event.Generation
-			default:
-				t.Fatalf("the member reports %+v", event)
-			}
-		case <-time.After(time.Minute):
-			t.Fatal("the member has not joined")
+		switch event := testwait.Receive(t, "the member to join", member.Events()).(type) {
+		case groupmember.Rebalance:
+			event.Join(groupmember.Protocol{Name: "test"})
+		case groupmember.Assigned:
+			return event.Generation
+		default:
+			t.Fatalf("the member reports %+v", event)
 		}
 	}
 }
 
 func TestOffsetsThatARebalanceRefusesAreCommittedWithoutFurtherInput(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t, kafkatest.Topic("in", 1)).Addr()
+	addr := testnode.Start(t, kafkatest.Topic("in", 1)).Addr()
 	member, err := groupmember.Start(groupmember.Config{
 		Properties:   client.Properties{"bootstrap.servers": addr, "group.id": "app"},
 		ProtocolType: "test",

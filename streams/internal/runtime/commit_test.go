@@ -2,7 +2,6 @@ package runtime
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/streams/internal/config"
 	"barnabas/streams/internal/graph"
 	"barnabas/streams/internal/query"
@@ -43,13 +43,15 @@ func newReplica() (*replica, *storeReplica) {
 
 func TestLostRecordStopsLaterRecordsAndTheCommit(t *testing.T) {
 	for _, topic := range []string{"output", "changelog"} {
-		producer, err := client.NewProducer(client.Properties{"bootstrap.servers": "127.0.0.1:1", "max.request.size": "2000"})
+		// No timeout ends a record within the test.
+		producer, err := client.NewProducer(client.Properties{"bootstrap.servers": "127.0.0.1:1", "max.request.size": "2000",
+			"max.block.ms": "600000", "delivery.timeout.ms": "600000"})
 		check(t, err)
 		o := &output{membership: newMembership(t), producer: producer}
 		r, s := newReplica()
 		send := o.sender(r)
 		send(client.ProducerRecord{Topic: topic, Value: make([]byte, 4000)})
-		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		ctx := testwait.Context(t)
 		o.working = ctx
 		_ = producer.Flush(ctx) // the callback has the outcome
 		if !errors.Is(o.err(), client.ErrRecordTooLarge) || s.acknowledged.Load() != 0 {
@@ -64,7 +66,6 @@ func TestLostRecordStopsLaterRecordsAndTheCommit(t *testing.T) {
 			t.Errorf("%s: the commit returned %v", topic, err)
 		}
 		o.close()
-		cancel()
 	}
 }
 

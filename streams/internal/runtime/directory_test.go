@@ -6,9 +6,10 @@ import (
 	"io/fs"
 	"os"
 	"testing"
-	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 	"barnabas/streams/internal/config"
 )
@@ -24,25 +25,14 @@ func runAnother(r *rig) (*Instance, func() error) {
 	r.t.Cleanup(cancel)
 	result := make(chan error, 1)
 	go func() { result <- in.Run(ctx) }()
-	return in, func() error {
-		select {
-		case err := <-result:
-			return err
-		case <-time.After(45 * time.Second):
-			return errors.New("the application still runs")
-		}
-	}
+	return in, func() error { return testwait.Receive(r.t, "the end of Run", result) }
 }
 
 func TestRunEndsWhenTheStateDirectoryCannotBeWritten(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, kafkatest.Start(t).Addr(), "commit.interval.ms=10")
+	r := newRig(t, testnode.Start(t).Addr(), "commit.interval.ms=10")
 	in, result := runAnother(r)
-	for deadline := time.Now().Add(time.Minute); in.metrics.activeTasks.Load() < 2; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("the tasks did not start")
-		}
-	}
+	testwait.Until(t, "the tasks to start", func() bool { return in.metrics.activeTasks.Load() >= 2 })
 	check(t, os.Rename(in.directory(), in.directory()+".gone"))
 	r.writer.Send(t.Context(), client.ProducerRecord{Topic: r.in.Topic, Key: windowKey("k"), Value: []byte("v")}, func(client.RecordMetadata, error) {})
 	check(t, r.writer.Flush(t.Context()))
@@ -53,16 +43,16 @@ func TestRunEndsWhenTheStateDirectoryCannotBeWritten(t *testing.T) {
 
 func TestRunEndsWhenTheTransactionalIDIsDenied(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Config("allow.everyone.if.no.acl.found", "true"),
+	node := testnode.Start(t, kafkatest.Config("allow.everyone.if.no.acl.found", "true"),
 		kafkatest.Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"))
 	r := newRig(t, node.Addr(), "processing.guarantee="+exactlyOnce)
 	deny := client.ACL{ResourceType: "TRANSACTIONAL_ID", ResourceName: "*", PatternType: "LITERAL", Principal: "User:*", Host: "*", Operation: "ALL", Permission: "DENY"}
 	check(t, r.admin.CreateACLs(t.Context(), deny))
-	for applied := false; !applied; time.Sleep(time.Millisecond) {
+	testwait.Until(t, "the ACL to apply", func() bool {
 		acls, err := r.admin.DescribeACLs(t.Context(), client.ACLFilter{})
 		check(t, err)
-		applied = len(acls) > 0
-	}
+		return len(acls) > 0
+	})
 	_, result := runAnother(r)
 	if err := result(); !errors.Is(err, client.ErrTransactionalIDAuth) {
 		t.Fatalf("Run returned %v", err)

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"barnabas/client"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 	"barnabas/streams/internal/graph"
 	"barnabas/streams/internal/state"
 	"barnabas/streams/internal/task"
@@ -38,7 +38,7 @@ func (g *globalTable) applyNext(t *testing.T) error {
 
 func TestGlobalTableIsLoadedAndCurrentOnlyAtTheEndOfItsTopic(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, kafkatest.Start(t).Addr(), "global.consumer.max.poll.records=1")
+	r := newRig(t, testnode.Start(t).Addr(), "global.consumer.max.poll.records=1")
 	r.write(r.in, "a=1", "b=2", "a")
 	g := newGlobalTable(r)
 	loaded := ""
@@ -67,7 +67,7 @@ func TestGlobalTableIsLoadedAndCurrentOnlyAtTheEndOfItsTopic(t *testing.T) {
 
 func TestGlobalTableNeverCommitsPastARecordThatItHasLost(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t).Addr()
+	addr := testnode.Start(t).Addr()
 	for name, c := range map[string]struct {
 		settings []string
 		goesBack bool

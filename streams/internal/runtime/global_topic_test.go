@@ -6,12 +6,13 @@ import (
 	"time"
 
 	"barnabas/client"
-	"barnabas/kafkatest"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 )
 
 func TestGlobalTableStopsWhenItsConsumerFindsAnotherTopic(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t).Addr()
+	addr := testnode.Start(t).Addr()
 	recreate := func(r *rig) {
 		check(r.t, r.admin.DeleteTopics(r.working, r.in.Topic))
 		check(r.t, r.admin.CreateTopics(r.working, client.NewTopic{Name: r.in.Topic, Partitions: 2}))
@@ -32,7 +33,7 @@ func TestGlobalTableStopsWhenItsConsumerFindsAnotherTopic(t *testing.T) {
 			r := newRig(t, addr, c.settings...)
 			r.write(r.in, "a=1", "b=1")
 			g := newGlobalTable(r)
-			defer time.AfterFunc(time.Minute, r.stop).Stop()
+			defer time.AfterFunc(testwait.Limit, r.stop).Stop()
 			check(t, g.run(func() { c.change(r) }))
 			if got := r.contents(g.sub.Stores[0], g.store.Committed()); got != "a=1 b=1" || !errors.Is(r.err, errSourcesChanged) {
 				t.Errorf("the table has %q, and the membership has ended with %v", got, r.err)

@@ -6,7 +6,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/clientkit/groupmember"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 	"barnabas/streams/internal/assign"
 	"barnabas/streams/internal/task"
 )
@@ -23,7 +23,7 @@ func TestAssignmentNamesTheEndpointsOfTheOtherOwners(t *testing.T) {
 
 func TestReplicaIsHandedOverOnlyWithWhatItsChangelogsHave(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, kafkatest.Start(t).Addr(), "processing.guarantee="+atLeastOnce, "topic.delete.retention.ms=3600000")
+	r := newRig(t, testnode.Start(t).Addr(), "processing.guarantee="+atLeastOnce, "topic.delete.retention.ms=3600000")
 	r.write(r.changelogs[0], "a=1")
 	logs, err := r.boundsOf(t.Context(), r.changelogs)
 	if err != nil || logs[0].transactional || logs[0].deleteRetentionMs != 3600000 {
@@ -75,7 +75,7 @@ func TestReplicaIsHandedOverOnlyWithWhatItsChangelogsHave(t *testing.T) {
 
 func TestTransactionThatARebalanceRefusesCommitsNoStore(t *testing.T) {
 	t.Parallel()
-	r := newBusyRig(t, kafkatest.Start(t).Addr(), "processing.guarantee="+exactlyOnce)
+	r := newBusyRig(t, testnode.Start(t).Addr(), "processing.guarantee="+exactlyOnce)
 	r.thread.output.failWith("commit", client.ErrRebalanceInProgress)
 	if err := r.thread.commit(); err == nil || len(r.purgeable) > 0 {
 		t.Errorf("the commit returned %v, and %v would be purged", err, r.purgeable)
@@ -87,7 +87,7 @@ func TestTransactionThatARebalanceRefusesCommitsNoStore(t *testing.T) {
 // Without that second round, nobody would get the task.
 func TestMemberJoinsAgainAfterATaskIsRevoked(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, kafkatest.Start(t).Addr(), "processing.guarantee="+atLeastOnce)
+	r := newRig(t, testnode.Start(t).Addr(), "processing.guarantee="+atLeastOnce)
 	first := r.join()
 	r.change(r.activate)
 	encoded, err := encodeAssignment(&assignment{Fingerprint: r.topics.fingerprint}, nil)

@@ -5,12 +5,12 @@ import (
 	"testing"
 
 	"barnabas/client"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 )
 
 func TestTheFirstCommitOfAnotherInstanceIsNotTakenForExpiredOffsets(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, kafkatest.Start(t).Addr(), "processing.guarantee=exactly_once_v2")
+	r := newRig(t, testnode.Start(t).Addr(), "processing.guarantee=exactly_once_v2")
 	for _, p := range []client.TopicPartition{r.in, r.changelogs[0]} {
 		_, err := r.writer.SendSync(t.Context(), client.ProducerRecord{Topic: p.Topic, Partition: &p.Partition, Key: []byte("k"), Value: []byte("v")})
 		check(t, err)

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 	"barnabas/streams/internal/graph"
 	"barnabas/streams/internal/task"
@@ -29,7 +31,7 @@ func withPattern(source *graph.Node) { source.SetPattern("in.*") }
 // Instances of 0.2 share tasks only with members that send this fingerprint.
 func TestFingerprintWithoutPatternsIsThatOfTheRelease(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, kafkatest.Start(t, kafkatest.Topic("in", 2)).Addr())
+	r := newRig(t, testnode.Start(t, kafkatest.Topic("in", 2)).Addr())
 	r.topology = repartitionOf(t, func(source *graph.Node) { source.Source.Topic.Name = "in" })
 	prepared, err := r.prepareTopics(t.Context())
 	check(t, err)
@@ -40,7 +42,7 @@ func TestFingerprintWithoutPatternsIsThatOfTheRelease(t *testing.T) {
 
 func TestEachChangeOfTheMatchesIsFoundAndChangesTheFingerprint(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, kafkatest.Start(t).Addr())
+	r := newRig(t, testnode.Start(t).Addr())
 	r.topology = repartitionOf(t, withPattern)
 	if _, err := r.prepareTopics(t.Context()); !errors.Is(err, errNoMatch) {
 		t.Fatalf("without a topic: %v", err)
@@ -52,9 +54,9 @@ func TestEachChangeOfTheMatchesIsFoundAndChangesTheFingerprint(t *testing.T) {
 	expect := func(change string, topics, tasks int) {
 		t.Helper()
 		if len(seen) > 0 {
-			until(t, change, func() {}, func() bool { return errors.Is(r.compareTopics(), errSourcesChanged) })
+			testwait.Until(t, change, func() bool { return errors.Is(r.compareTopics(), errSourcesChanged) })
 		}
-		until(t, change, func() {
+		stepUntil(t, change, func() {
 			if prepared, err := r.prepareTopics(t.Context()); err == nil {
 				r.topics = prepared
 			}

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"barnabas/client"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 )
 
 // quietInterval is the time between two listings for idle tasks.
@@ -13,12 +13,12 @@ const quietInterval = 100 * time.Millisecond
 
 func TestTimeIsIdleOnlyWhileTheInputsAreShownToBeAtTheirEnds(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t).Addr()
+	addr := testnode.Start(t).Addr()
 	for name, begin := range map[string]func(r *rig) (end func()){
 		"fetches stall": func(r *rig) func() {
 			check(r.t, r.thread.consumer.Pause(r.in))
 			paused := time.Now() // a fetch in progress would still report the new end
-			until(r.t, "fetches have ended", r.step, func() bool { return time.Since(paused) > quietInterval })
+			stepUntil(r.t, "fetches have ended", r.step, func() bool { return time.Since(paused) > quietInterval })
 			r.write(r.in, "b=2")
 			return func() { check(r.t, r.thread.consumer.Resume(r.in)) }
 		},
@@ -60,7 +60,7 @@ func TestTimeIsIdleOnlyWhileTheInputsAreShownToBeAtTheirEnds(t *testing.T) {
 
 			// The fault lasts for longer than all that could count as idle before it.
 			before := began.Sub(start)
-			until(t, "the fault has lasted", r.step, func() bool { return time.Since(began) > before+2*quietInterval })
+			stepUntil(t, "the fault has lasted", r.step, func() bool { return time.Since(began) > before+2*quietInterval })
 			r.step()
 			if idle() > before {
 				t.Fatalf("%v count as idle, but the fault began after %v", idle(), before)
@@ -68,7 +68,7 @@ func TestTimeIsIdleOnlyWhileTheInputsAreShownToBeAtTheirEnds(t *testing.T) {
 			ended := time.Now()
 			end()
 			during := idle()
-			until(t, "the task is idle again", r.step, func() bool { return idle() > during })
+			stepUntil(t, "the task is idle again", r.step, func() bool { return idle() > during })
 			if most := before + time.Since(ended); idle() > most {
 				t.Errorf("%v count as idle, but only %v were outside the fault", idle(), most)
 			}

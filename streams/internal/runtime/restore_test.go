@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"barnabas/client"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 	"barnabas/streams/internal/task"
 )
 
@@ -22,7 +22,7 @@ func (r *rig) awaitLoan() *replica {
 
 func (r *rig) awaitReplica() *replica {
 	r.t.Helper()
-	until(r.t, "the replica is lent", r.stepRestorer, func() bool { return len(r.thread.received) > 0 })
+	stepUntil(r.t, "the replica is lent", r.stepRestorer, func() bool { return len(r.thread.received) > 0 })
 	lent := r.thread.received[0]
 	r.thread.received = nil
 	return lent
@@ -36,7 +36,7 @@ func makeStandby(p *plan) {
 // awaitStandby makes rigTask a standby, and waits until its changelogs are being read.
 func (r *rig) awaitStandby() *slot {
 	r.change(makeStandby)
-	until(r.t, "the changelogs are read", func() {
+	stepUntil(r.t, "the changelogs are read", func() {
 		check(r.t, r.restorer.reconcile())
 		r.restorer.lookups.Wait()
 	}, func() bool { return len(r.restorer.readers) > 0 })
@@ -46,7 +46,7 @@ func (r *rig) awaitStandby() *slot {
 // The local table has the key e, which its changelog lacks. So e shows whether the table was kept.
 func TestStoresAreRestoredToTheEndsOfTheirChangelogs(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t).Addr()
+	addr := testnode.Start(t).Addr()
 	const whole = "a=3 c= d=4"
 	for name, c := range map[string]struct {
 		offset     int64
@@ -85,7 +85,7 @@ func TestStoresAreRestoredToTheEndsOfTheirChangelogs(t *testing.T) {
 
 func TestRestorationWaitsForOpenTransactionsAndSkipsAbortedOnes(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t).Addr()
+	addr := testnode.Start(t).Addr()
 	r := newRig(t, addr)
 	previous, err := client.NewProducer(client.Properties{"bootstrap.servers": addr, "transactional.id": "previous", "transaction.timeout.ms": "600000"})
 	closeAtEnd(t, previous, err)
@@ -94,7 +94,7 @@ func TestRestorationWaitsForOpenTransactionsAndSkipsAbortedOnes(t *testing.T) {
 	check(t, errors.Join(previous.AbortTransaction(t.Context()), previous.BeginTransaction()))
 	r.writeWith(previous, r.changelogs[0], "b=committed")
 	r.change(r.activate)
-	until(t, "the restoration has reached the open transaction", r.stepRestorer, func() bool {
+	stepUntil(t, "the restoration has reached the open transaction", r.stepRestorer, func() bool {
 		s := r.restorer.slots[rigTask]
 		return s != nil && (s.lent || (s.ready && s.remaining() == 1))
 	})
@@ -105,13 +105,13 @@ func TestRestorationWaitsForOpenTransactionsAndSkipsAbortedOnes(t *testing.T) {
 
 func TestStandbyCatchesUpBeforeItsTaskStarts(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, kafkatest.Start(t).Addr())
+	r := newRig(t, testnode.Start(t).Addr())
 	r.write(r.changelogs[0], "a=1", "b=1")
 	s := r.awaitStandby()
 	const longAgo = 1000
 	s.stores[0].checkpoint.currentAt = longAgo
 	for offset, current := range []bool{false, true} {
-		until(t, "a record is applied", r.stepRestorer, func() bool { return s.offset() > int64(offset) })
+		stepUntil(t, "a record is applied", r.stepRestorer, func() bool { return s.offset() > int64(offset) })
 		r.restorer.lastSave = time.Time{}
 		check(t, r.restorer.saveIfDue())
 		if at := s.stores[0].checkpoint; (at.currentAt != longAgo) != current {
@@ -142,7 +142,7 @@ func TestStandbyCatchesUpBeforeItsTaskStarts(t *testing.T) {
 
 func TestOffsetsThatWereReadForAnEarlierGrantAreNotUsed(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, kafkatest.Start(t).Addr())
+	r := newRig(t, testnode.Start(t).Addr())
 	r.change(r.activate)
 	check(t, r.restorer.reconcile())
 	r.restorer.lookups.Wait()
@@ -158,7 +158,7 @@ func TestOffsetsThatWereReadForAnEarlierGrantAreNotUsed(t *testing.T) {
 
 func TestChangelogThatCannotBeAppliedStopsTheRestorer(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t).Addr()
+	addr := testnode.Start(t).Addr()
 	for want, damage := range map[string]func(*rig){
 		"went back from offset 1 to 0": func(r *rig) { check(r.t, r.restorer.consumer.Seek(r.changelogs[1], 0)) },
 		"too short for a window": func(r *rig) {
@@ -169,10 +169,10 @@ func TestChangelogThatCannotBeAppliedStopsTheRestorer(t *testing.T) {
 			r := newRig(t, addr)
 			r.write(r.changelogs[1], "a=1")
 			s := r.awaitStandby()
-			until(t, "the record is applied", r.stepRestorer, func() bool { return s.offset() == 1 })
+			stepUntil(t, "the record is applied", r.stepRestorer, func() bool { return s.offset() == 1 })
 			damage(r)
 			var err error
-			until(t, "another record is read", func() { err = r.restorer.restore() }, func() bool { return err != nil || r.metrics.restored.Load() > 1 })
+			stepUntil(t, "another record is read", func() { err = r.restorer.restore() }, func() bool { return err != nil || r.metrics.restored.Load() > 1 })
 			if err == nil || isTransient(err) || !strings.Contains(err.Error(), want) || s.offset() != 1 {
 				t.Errorf("the replica is at offset %d after %v", s.offset(), err)
 			}
@@ -182,7 +182,7 @@ func TestChangelogThatCannotBeAppliedStopsTheRestorer(t *testing.T) {
 
 func TestWhereATaskWithoutCommittedOffsetsStarts(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, kafkatest.Start(t).Addr())
+	r := newRig(t, testnode.Start(t).Addr())
 	repartition := r.sourcesOf(r.topics, rigTask)[1]
 	r.write(r.in, "a=1", "b=2")
 	r.write(repartition, "a=1")
@@ -207,7 +207,7 @@ func TestWhereATaskWithoutCommittedOffsetsStarts(t *testing.T) {
 
 func TestChangelogThatWasCreatedAgainIsNeitherRestoredNorWritten(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, kafkatest.Start(t).Addr())
+	r := newRig(t, testnode.Start(t).Addr())
 	r.topics.internalIDs[r.changelogs[1].Topic] = [16]byte{1}
 	_, err := r.boundsOf(t.Context(), r.changelogs)
 	for _, err := range []error{err, r.compareTopics()} {
@@ -219,7 +219,7 @@ func TestChangelogThatWasCreatedAgainIsNeitherRestoredNorWritten(t *testing.T) {
 
 func TestOnlyStateThatTheTopologyHasSurvivesAStart(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, kafkatest.Start(t).Addr())
+	r := newRig(t, testnode.Start(t).Addr())
 	r.topology.Subtopologies[0].Stores[1].InMemory = true
 	for _, name := range []string{"table", "windows", "removed"} {
 		for partition := range int32(3) {

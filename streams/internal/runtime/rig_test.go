@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/clientkit/groupmember"
 	"barnabas/streams/internal/config"
 	"barnabas/streams/internal/graph"
@@ -186,11 +187,11 @@ func (r *rig) writeWith(producer *client.Producer, p client.TopicPartition, reco
 	check(r.t, producer.Flush(r.working))
 }
 
-// until repeats step until done reports true.
-func until(t *testing.T, what string, step func(), done func() bool) {
+// stepUntil repeats step, without a pause, until done reports true.
+func stepUntil(t *testing.T, what string, step func(), done func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); step() {
-		if time.Now().After(deadline) {
+	for ctx := testwait.Context(t); !done(); step() {
+		if ctx.Err() != nil {
 			t.Fatalf("timed out waiting until %s", what)
 		}
 	}
@@ -221,7 +222,7 @@ func (r *rig) process(records ...string) {
 	r.t.Helper()
 	want := r.processed + len(records)
 	r.write(r.in, records...)
-	until(r.t, "the input is processed", r.step, func() bool {
+	stepUntil(r.t, "the input is processed", r.step, func() bool {
 		return r.processed >= want && len(r.thread.tasks) == 1 && r.thread.tasks[0].Time().Drained()
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 	"barnabas/streams/internal/graph"
 	"barnabas/streams/internal/task"
@@ -13,7 +14,7 @@ import (
 func TestMissingOutputTopicsFailTheirFirstWriteUnlessTheBrokerCreatesThem(t *testing.T) {
 	t.Parallel()
 	for _, creates := range []bool{false, true} {
-		r := newRig(t, kafkatest.Start(t, kafkatest.Config("auto.create.topics.enable", fmt.Sprint(creates))).Addr())
+		r := newRig(t, testnode.Start(t, kafkatest.Config("auto.create.topics.enable", fmt.Sprint(creates))).Addr())
 		r.config.DeadLetterTopic = "letters"
 		sub := r.topology.Subtopologies[0]
 		for _, name := range []string{"results", r.out.Topic, "results"} {

@@ -3,22 +3,23 @@ package runtime
 import (
 	"testing"
 
-	"barnabas/kafkatest"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 )
 
 // A producer's request for metadata creates a missing topic, and needs a permission on it.
 func TestSizeOfASourceDoesNotCreateItAgain(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, kafkatest.Start(t, kafkatest.Config("auto.create.topics.enable", "true")).Addr())
+	r := newRig(t, testnode.Start(t, testnode.AutoCreateTopics()).Addr())
 	r.change(r.activate)
-	until(t, "the task runs", r.step, func() bool { return len(r.thread.tasks) == 1 })
+	stepUntil(t, "the task runs", r.step, func() bool { return len(r.thread.tasks) == 1 })
 	exists := func() bool {
 		described, err := r.describe(t.Context(), []string{r.in.Topic})
 		check(t, err)
 		return len(described) > 0
 	}
 	check(t, r.admin.DeleteTopics(t.Context(), r.in.Topic))
-	until(t, "the source is deleted", func() {}, func() bool { return !exists() })
+	testwait.Until(t, "the source is deleted", func() bool { return !exists() })
 	if n := r.thread.tasks[0].Partitions(r.in.Topic); n != 2 || exists() {
 		t.Errorf("the source has %d partitions; it exists again: %v", n, exists())
 	}

@@ -2,8 +2,8 @@ package runtime
 
 import (
 	"testing"
-	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/streams/internal/config"
 )
 
@@ -22,7 +22,7 @@ func TestPausedThreadCommitsAndThenRunsNothingUntilItResumes(t *testing.T) {
 			t.Fatalf("%d records and %d punctuations", r.processed, punctuations)
 		}
 		r.Resume()
-		until(t, "the task works again", r.step, func() bool { return r.processed == 2 && punctuations > 0 })
+		stepUntil(t, "the task works again", r.step, func() bool { return r.processed == 2 && punctuations > 0 })
 	})
 }
 
@@ -34,13 +34,8 @@ func TestListenerFollowsReadiness(t *testing.T) {
 		end := r.watchState(t.Context())
 		expect := func(when string, want string) {
 			t.Helper()
-			select {
-			case state := <-changes:
-				if state != want {
-					t.Fatalf("%s, the state is %s", when, state)
-				}
-			case <-time.After(time.Minute):
-				t.Fatalf("%s, the listener is not called", when)
+			if state := testwait.Receive(t, "a call of the listener "+when, changes); state != want {
+				t.Fatalf("%s, the state is %s", when, state)
 			}
 		}
 		expect("at the start", config.Rebalancing)
@@ -51,7 +46,7 @@ func TestListenerFollowsReadiness(t *testing.T) {
 		expect("after the rebalance", config.Running)
 		check(t, r.thread.dropAll())
 		expect("after a failure", config.Rebalancing)
-		until(t, "the task has restarted", r.step, r.Ready)
+		stepUntil(t, "the task has restarted", r.step, r.Ready)
 		expect("after the restart", config.Running)
 		r.fail(errSourcesChanged)
 		check(t, r.thread.dropAll())

@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 )
 
 // scrape returns the values by name and labels, without the prefix and the application.
@@ -38,7 +38,7 @@ func expectSeries(t *testing.T, got, want map[string]float64) {
 
 func TestSeriesFollowTheirTask(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, kafkatest.Start(t).Addr())
+	r := newRig(t, testnode.Start(t).Addr())
 	registry := prometheus.NewPedanticRegistry()
 	check(t, registry.Register(r.Collector()))
 	ofInstance := len(scrape(t, registry))
@@ -49,7 +49,7 @@ func TestSeriesFollowTheirTask(t *testing.T) {
 		p.member = r.coordinator.member
 		p.generation = generation
 	})
-	until(t, "the restoration starts", func() {
+	stepUntil(t, "the restoration starts", func() {
 		check(t, r.restorer.reconcile())
 		r.restorer.lookups.Wait()
 	}, func() bool { return len(r.restorer.readers) > 0 })
@@ -61,7 +61,7 @@ func TestSeriesFollowTheirTask(t *testing.T) {
 		check(t, briefly(&r.thread.waker, r.thread.fetch))
 		r.thread.endRound()
 	}
-	until(t, "the lag shows", fetchOnly, func() bool { return scrape(t, registry)["task_lag_offsets 0_1"] == 3 })
+	stepUntil(t, "the lag shows", fetchOnly, func() bool { return scrape(t, registry)["task_lag_offsets 0_1"] == 3 })
 	check(t, r.thread.commit())
 	check(t, r.db.Flush())
 	got := scrape(t, registry)
@@ -77,7 +77,7 @@ func TestSeriesFollowTheirTask(t *testing.T) {
 	}
 
 	check(t, r.follow(makeStandby))
-	until(t, "only the standby has series", r.step, func() bool { return len(scrape(t, registry)) == ofInstance+2 })
+	stepUntil(t, "only the standby has series", r.step, func() bool { return len(scrape(t, registry)) == ofInstance+2 })
 	expectSeries(t, scrape(t, registry), map[string]float64{"records_processed_total": 2, "store_standby_lag_offsets table 0_1": 0})
 	if !registry.Unregister(r.Collector()) {
 		t.Error("the collector's descriptions have changed")

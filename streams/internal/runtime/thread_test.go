@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"barnabas/client"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 	"barnabas/streams/internal/task"
 )
 
@@ -42,7 +42,7 @@ func beginRebalance(p *plan) { p.rebalancing = true }
 
 func forEachGuarantee(t *testing.T, test func(t *testing.T, addr, guarantee string)) {
 	t.Parallel()
-	addr := kafkatest.Start(t).Addr()
+	addr := testnode.Start(t).Addr()
 	for _, guarantee := range []string{exactlyOnce, atLeastOnce} {
 		t.Run(guarantee, func(t *testing.T) { test(t, addr, "processing.guarantee="+guarantee) })
 	}
@@ -69,7 +69,7 @@ func TestTaskCommitsBeforeItsGrantEndsAndResumesThere(t *testing.T) {
 
 func TestCheckpointIsTheOffsetAfterTheLastChangelogRecord(t *testing.T) {
 	t.Parallel()
-	r := newBusyRig(t, kafkatest.Start(t).Addr())
+	r := newBusyRig(t, testnode.Start(t).Addr())
 	for _, want := range []int64{2, 3} {
 		r.process("b=2")
 		check(t, r.thread.commit())
@@ -128,7 +128,7 @@ func TestLastCommitIsMadeUnlessTheTasksAreLost(t *testing.T) {
 // and a reader of committed records sees its result once.
 func TestFailedCommitKeepsOffsetsStoresAndRepartitionTopics(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t).Addr()
+	addr := testnode.Start(t).Addr()
 	for name, fault := range map[string]func(*rig){
 		"the generation is over": func(r *rig) {
 			r.coordinator.member.Rejoin("a test")
@@ -150,14 +150,14 @@ func TestFailedCommitKeepsOffsetsStoresAndRepartitionTopics(t *testing.T) {
 			}
 			check(t, r.thread.dropAll())
 			r.expectCommitted(0, "")
-			until(t, "the record is processed again", r.step, func() bool { return r.processed == 2 })
+			stepUntil(t, "the record is processed again", r.step, func() bool { return r.processed == 2 })
 			r.process("b=2")
 			check(t, r.thread.commit())
 			r.expectCommitted(2, "a=1 b=2")
 			reader := r.openConsumer(r.config.RestoreConsumer)
 			check(t, reader.Assign(r.out))
 			var values string
-			until(t, "the output is read", func() {
+			stepUntil(t, "the output is read", func() {
 				records, err := new(waker).poll(r.working, reader, time.Second)
 				check(t, err)
 				for record := range records.All() {
@@ -179,7 +179,7 @@ func (failingBacklog) Step() error { return errFault }
 
 func TestErrorsOfTasksAndStoresReachTheThreadsLoop(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t).Addr()
+	addr := testnode.Start(t).Addr()
 	for name, fail := range map[string]func(*rig, *activeTask) error{
 		"processing": func(r *rig, a *activeTask) error {
 			a.AddBacklog(failingBacklog{})
@@ -193,7 +193,7 @@ func TestErrorsOfTasksAndStoresReachTheThreadsLoop(t *testing.T) {
 		"a punctuator": func(r *rig, a *activeTask) error {
 			a.Time().ScheduleWallClock(0, 1, func(int64) { a.Fail(task.Process, errFault) })
 			var err error
-			until(r.t, "the punctuator has run", func() { err = r.thread.step() }, func() bool { return a.Counters().Punctuations.Load() > 0 })
+			stepUntil(r.t, "the punctuator has run", func() { err = r.thread.step() }, func() bool { return a.Counters().Punctuations.Load() > 0 })
 			return err
 		},
 		"the flush before a rebalance": func(r *rig, a *activeTask) error {
@@ -234,7 +234,7 @@ func TestRecordThatIsLostDuringTheFlushPreventsTheCommit(t *testing.T) {
 
 func TestThreadsDoNotFenceEachOther(t *testing.T) {
 	t.Parallel()
-	r := newBusyRig(t, kafkatest.Start(t).Addr(), "processing.guarantee="+exactlyOnce)
+	r := newBusyRig(t, testnode.Start(t).Addr(), "processing.guarantee="+exactlyOnce)
 	second, err := newThread(r.membership, 1).openOutput()
 	check(t, err)
 	defer second.close()
@@ -256,7 +256,7 @@ func TestNoTaskStartsDuringARebalance(t *testing.T) {
 
 func TestInputIsCaughtUpOnlyWhenItsKnownEndIsFetched(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, kafkatest.Start(t).Addr(), "max.poll.records=1")
+	r := newRig(t, testnode.Start(t).Addr(), "max.poll.records=1")
 	r.write(r.in, "a=1", "b=2", "c=3")
 	consumer := r.thread.consumer
 	check(t, consumer.Assign(r.in))
@@ -297,7 +297,7 @@ func TestOnlyFaultsOfTheClusterThatCanPassAreRetriedOrDropped(t *testing.T) {
 
 func TestTransactionThatFailsAtItsEndCommitsNoStore(t *testing.T) {
 	t.Parallel()
-	r := newBusyRig(t, kafkatest.Start(t).Addr(), "processing.guarantee="+exactlyOnce, "linger.ms=60000")
+	r := newBusyRig(t, testnode.Start(t).Addr(), "processing.guarantee="+exactlyOnce, "linger.ms=60000")
 	producer := r.thread.output.producer
 	check(t, producer.Flush(r.working))
 	// The callback runs in the last flush, after the offsets have joined the transaction.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 	"barnabas/streams/internal/config"
 	"barnabas/streams/internal/graph"
@@ -51,13 +52,13 @@ func TestLimitsAreThoseOfTheTopicAndTheProducer(t *testing.T) {
 
 func TestFingerprintChangesWithTheSizeOfASource(t *testing.T) {
 	t.Parallel()
-	r := newRig(t, kafkatest.Start(t, kafkatest.Topic("in", 2)).Addr())
+	r := newRig(t, testnode.Start(t, kafkatest.Topic("in", 2)).Addr())
 	r.topology = newStatelessMembership(t).topology
 	before, err := r.prepareTopics(t.Context())
 	check(t, err)
 	check(t, r.admin.CreatePartitions(t.Context(), "in", 3))
 	after := before
-	until(t, "the topic has grown", func() {
+	stepUntil(t, "the topic has grown", func() {
 		after, err = r.prepareTopics(t.Context())
 		check(t, err)
 	}, func() bool { return len(r.tasksOf(after)) == 3 })

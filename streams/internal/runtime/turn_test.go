@@ -8,7 +8,8 @@ import (
 	"time"
 
 	"barnabas/client"
-	"barnabas/kafkatest"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/streams/internal/eventtime"
 	"barnabas/streams/internal/task"
 )
@@ -58,7 +59,7 @@ func (t *thread) arrange(merged bool) {
 
 func (s *slowTasks) work(a *task.Task) {
 	s.steps = append(s.steps, a.ID().Partition)
-	until(s.t, "the turn is over", func() { time.Sleep(time.Millisecond) }, s.turn.over.Load)
+	testwait.Until(s.t, "the turn is over", s.turn.over.Load)
 }
 
 // endlessBacklog is always due.
@@ -96,7 +97,7 @@ func TestTurnEndsAfterOneSlowStepAndEachTaskGetsItsShare(t *testing.T) {
 			s := newSlowTasks(t)
 			turn := prepare(s)
 			served := map[int32]bool{}
-			until(t, "each task has worked", func() {
+			stepUntil(t, "each task has worked", func() {
 				s.steps = nil
 				check(t, turn())
 				if len(s.steps) > 1 || (len(s.steps) == 1 && !s.busy) {
@@ -115,7 +116,7 @@ func TestTurnEndsAfterOneSlowStepAndEachTaskGetsItsShare(t *testing.T) {
 
 func TestCommitThatTheStopTimeoutAbandonsIsAnError(t *testing.T) {
 	t.Parallel()
-	r := newBusyRig(t, kafkatest.Start(t).Addr(), "processing.guarantee="+exactlyOnce)
+	r := newBusyRig(t, testnode.Start(t).Addr(), "processing.guarantee="+exactlyOnce)
 	working := r.working
 	ended, abandon := context.WithCancel(working)
 	abandon()

@@ -16,6 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/streams/internal/state"
 )
 
@@ -27,11 +28,7 @@ func finishes(t *testing.T, work func()) {
 		defer close(done)
 		work()
 	}()
-	select {
-	case <-done:
-	case <-time.After(time.Minute):
-		t.Fatal("the database hangs")
-	}
+	testwait.Receive(t, "the database", done)
 }
 
 func openOn(fs vfs.FS, inject func(errorfs.Op) error) (*DB, error) {
