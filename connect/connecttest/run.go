@@ -3,6 +3,7 @@ package connecttest
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"log/slog"
 	"strings"
 	"sync"
@@ -11,6 +12,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/connect"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/connect/convert"
 	"barnabas/internal/connect/transform"
 	"barnabas/internal/connect/worker/plugins"
@@ -19,10 +21,8 @@ import (
 )
 
 const (
-	// patience bounds each wait for something that must happen.
-	patience = 2 * time.Minute
-	// checkInterval is the time between two checks of a condition.
-	checkInterval = 20 * time.Millisecond
+	// stallCheck is the time between two checks of a task's progress by its worker.
+	stallCheck = 100 * time.Millisecond
 
 	// A fault lasts until the task has failed, or has had faultFailures failures and minFault has passed since the
 	// first. A connector that retries without the worker shows no failure, and gets maxFault.
@@ -99,12 +99,16 @@ func (r *run) need(present bool, name string) {
 
 // waitUpTo reports whether a condition holds within a time.
 func waitUpTo(limit time.Duration, holds func() bool) bool {
-	for deadline := time.Now().Add(limit); !holds(); time.Sleep(checkInterval) {
-		if time.Now().After(deadline) {
-			return false
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	err := testwait.Poll(ctx, func() error {
+		if !holds() {
+			return errors.New("the condition does not hold")
 		}
-	}
-	return true
+		return nil
+	})
+	// The condition may have come true during the last pause.
+	return err == nil || holds()
 }
 
 // await waits for a condition, while the task must not fail.
@@ -115,7 +119,7 @@ func (r *run) await(w *worker, what string, holds func() bool) {
 }
 
 func (r *run) awaitUnlessFailed(w *worker, what string, holds func() bool) (held bool) {
-	ended := waitUpTo(patience, func() bool {
+	ended := waitUpTo(testwait.Limit, func() bool {
 		held = holds()
 		return held || w.failed()
 	})
@@ -194,8 +198,7 @@ func (r *run) newReader(topic string) *topicReader {
 
 // all returns the records up to the present end of the topic.
 func (t *topicReader) all() []*client.Record {
-	ctx, cancel := context.WithTimeout(t.run.t.Context(), patience)
-	defer cancel()
+	ctx := testwait.Context(t.run.t)
 	ends, err := t.consumer.EndOffsets(ctx, t.partition)
 	t.run.must(err)
 	for t.next < ends[t.partition] {
@@ -213,7 +216,7 @@ func (t *topicReader) all() []*client.Record {
 func (t *topicReader) awaitTransactions() {
 	ends, err := t.run.admin.ListOffsets(t.run.t.Context(), client.LatestOffset, t.partition)
 	t.run.must(err)
-	ended := waitUpTo(patience, func() bool {
+	ended := waitUpTo(testwait.Limit, func() bool {
 		t.all()
 		return t.next >= ends[t.partition]
 	})

@@ -162,13 +162,16 @@ func (s *sinkRun) freeze(step task.Step) {
 	s.checkEnd()
 }
 
+// maxTriedInterval is the max.poll.interval.ms from which a task that loses its partitions gets no further try.
+const maxTriedInterval = 30 * time.Second
+
 // tryFreeze returns a worker that is blocked at a step. It returns nil if the task has lost its partitions
 // earlier, because the target or the machine is too slow for that max.poll.interval.ms.
 func (s *sinkRun) tryFreeze(step task.Step, interval time.Duration) *worker {
 	// The short session ends the membership if the request to leave the group times out.
 	w := s.start(map[string]string{"consumer.override.max.poll.interval.ms": strconv.FormatInt(interval.Milliseconds(), 10),
 		"consumer.override.session.timeout.ms": "6000", "consumer.override.heartbeat.interval.ms": "500"}, nil)
-	closed := func() bool { return interval < patience/4 && w.hasPassed(afterClose) }
+	closed := func() bool { return interval < maxTriedInterval && w.hasPassed(afterClose) }
 	s.produce(s.nextRound())
 	s.await(w, allCommitted, func() bool { return closed() || s.isAllCommitted() })
 	trap := newTrap(step, 0)

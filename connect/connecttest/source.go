@@ -11,6 +11,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/connect"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/connect/worker/task"
 	"barnabas/kafkatest"
 )
@@ -190,14 +191,11 @@ func (s *sourceRun) refuseAll() {
 
 // awaitACLs waits until the broker applies a change of the ACLs.
 func (s *sourceRun) awaitACLs(filter client.ACLFilter, count int) {
-	applied := waitUpTo(patience, func() bool {
+	testwait.Until(s.t, "the broker to apply a change of the ACLs", func() bool {
 		acls, err := s.admin.DescribeACLs(s.t.Context(), filter)
 		s.must(err)
 		return len(acls) == count
 	})
-	if !applied {
-		s.t.Fatal("the broker has not applied a change of the ACLs")
-	}
 }
 
 // refuseOne makes one record larger than the topic allows.

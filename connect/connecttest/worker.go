@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"barnabas/connect"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/connect/worker/task"
 	"barnabas/internal/httpd"
 )
@@ -36,7 +37,7 @@ func (r *run) start(overrides map[string]string, trap *trap) *worker {
 	w.setTrap(trap)
 	var err error
 	w.runner, err = task.NewRunner(task.Config{Plugins: r.plugins, Connection: r.connection(), GroupID: "workers", OffsetsTopic: offsetsTopic,
-		ExactlyOnce: r.exactlyOnce, Log: r.logger(), StallCheck: 5 * checkInterval,
+		ExactlyOnce: r.exactlyOnce, Log: r.logger(), StallCheck: stallCheck,
 		Settings: httpd.NewSettings(map[string]string{"key.converter": "JsonConverter", "value.converter": "JsonConverter",
 			"offset.flush.interval.ms": "50", "task.shutdown.graceful.timeout.ms": "60000"})})
 	r.must(err)
@@ -51,11 +52,10 @@ func (r *run) start(overrides map[string]string, trap *trap) *worker {
 func (w *worker) plan() map[string]string {
 	config := maps.Clone(w.run.config)
 	maps.Copy(config, w.overrides)
-	ctx, cancel := context.WithTimeout(w.run.t.Context(), patience)
-	defer cancel()
+	ctx := testwait.Context(w.run.t)
 	var tasks []map[string]string
 	var err error
-	waitUpTo(patience, func() bool {
+	waitUpTo(testwait.Limit, func() bool {
 		tasks, _, err = w.runner.Plan(ctx, config)
 		return len(tasks) > 0 || connect.IsFatal(err)
 	})

@@ -18,7 +18,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/services/registry/registrytest"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 	"barnabas/serde"
 	"barnabas/serde/registry"
 	"barnabas/streams"
@@ -45,7 +45,7 @@ type fixture struct {
 }
 
 func start(t *testing.T) *fixture {
-	address, _ := registrytest.Start(t, kafkatest.Start(t).Addr())
+	address, _ := registrytest.Start(t, testnode.Start(t).Addr())
 	f := new(fixture)
 	proxy := httputil.NewSingleHostReverseProxy(must(url.Parse(address)))
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

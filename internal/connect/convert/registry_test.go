@@ -26,7 +26,7 @@ import (
 	"barnabas/internal/formats/registryclient"
 	"barnabas/internal/formats/schemas"
 	"barnabas/internal/services/registry/registrytest"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 	"barnabas/serde"
 )
 
@@ -44,7 +44,7 @@ type testRegistry struct {
 }
 
 func startRegistry(t *testing.T) testRegistry {
-	url, _ := registrytest.Start(t, kafkatest.Start(t).Addr())
+	url, _ := registrytest.Start(t, testnode.Start(t).Addr())
 	c := registryclient.New(registryclient.Config{URLs: []string{url}})
 	t.Cleanup(c.Close)
 	return testRegistry{Client: c, t: t, url: url}

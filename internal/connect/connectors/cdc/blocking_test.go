@@ -3,9 +3,10 @@ package cdc
 import (
 	"strings"
 	"testing"
-	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -50,7 +51,7 @@ func TestFilterOfBlockingSnapshotIsAQuery(t *testing.T) {
 }
 
 func TestSignalsWaitInTheTopicDuringABlockingSnapshot(t *testing.T) {
-	cluster := kafkatest.Start(t)
+	cluster := testnode.Start(t, kafkatest.Topic("db-signal", 1))
 	producer, err := client.NewProducer(client.Properties{"bootstrap.servers": cluster.Addr()})
 	if err != nil {
 		t.Fatal(err)
@@ -62,15 +63,18 @@ func TestSignalsWaitInTheTopicDuringABlockingSnapshot(t *testing.T) {
 		_, err := producer.SendSync(t.Context(), client.ProducerRecord{Topic: "db-signal", Key: []byte("db"), Value: []byte(`{"type": "execute-snapshot", "data": ` + blockAll + `}`)})
 		f.check(err)
 	}
-	for ended, deadline := 0, time.Now().Add(time.Minute); ended < signals; time.Sleep(time.Millisecond) {
-		f.open()
-		f.open()
-		if waiting := len(f.incremental.state.Signals); waiting > maxWaitingSignals || time.Now().After(deadline) {
-			t.Fatalf("%d signals are in the offset after %d snapshots", waiting, ended)
-		}
-		if b := f.incremental.Blocking(); b != nil {
-			b.End(nil)
-			ended++
-		}
+	for ended := range signals {
+		testwait.Until(t, "the next blocking snapshot", func() bool {
+			f.open()
+			f.open()
+			if waiting := len(f.incremental.state.Signals); waiting > maxWaitingSignals {
+				t.Fatalf("%d signals are in the offset after %d snapshots", waiting, ended)
+			}
+			b := f.incremental.Blocking()
+			if b != nil {
+				b.End(nil)
+			}
+			return b != nil
+		})
 	}
 }

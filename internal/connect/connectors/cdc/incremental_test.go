@@ -7,11 +7,12 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"barnabas/client"
 	"barnabas/connect"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/connect/connectors/connectortest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -191,7 +192,7 @@ func TestIncrementalStateSurvivesInOffsets(t *testing.T) {
 }
 
 func TestSignalTopic(t *testing.T) {
-	cluster := kafkatest.Start(t)
+	cluster := testnode.Start(t, kafkatest.Topic("db-signal", 1))
 	producer, err := client.NewProducer(client.Properties{"bootstrap.servers": cluster.Addr()})
 	if err != nil {
 		t.Fatal(err)
@@ -201,12 +202,10 @@ func TestSignalTopic(t *testing.T) {
 	send := func(f *fixture, key, value string, next int64) {
 		_, err := producer.SendSync(t.Context(), client.ProducerRecord{Topic: "db-signal", Key: []byte(key), Value: []byte(value)})
 		f.check(err)
-		for deadline := time.Now().Add(time.Minute); f.incremental.state.NextSignal < next; time.Sleep(time.Millisecond) {
+		testwait.Until(t, "the signal", func() bool {
 			f.open()
-			if time.Now().After(deadline) {
-				t.Fatal("the signal has not arrived")
-			}
-		}
+			return f.incremental.state.NextSignal >= next
+		})
 	}
 	const execute = `{"type": "execute-snapshot", "data": ` + snapshotAll + `}`
 	f := newFixture(t, nil, settings...)

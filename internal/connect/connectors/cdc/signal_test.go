@@ -2,16 +2,18 @@ package cdc
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"barnabas/client"
 	"barnabas/connect"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -59,46 +61,33 @@ func TestSignalTopicIsReadOrReported(t *testing.T) {
 	}
 }
 
-// sharedLog is a log to which the goroutines of a consumer write too.
-type sharedLog struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (l *sharedLog) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(p)
-}
-
-func (l *sharedLog) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.String()
-}
-
 // awaitSignalLog opens the signal topic until the log has all texts. Each attempt has twice the time of the last.
 func awaitSignalLog(t *testing.T, servers string, texts ...string) {
 	t.Helper()
-	var log sharedLog
+	var log testwait.Log
 	isMissing := func(text string) bool { return !strings.Contains(log.String(), text) }
 	for limit := 100 * time.Millisecond; slices.ContainsFunc(texts, isMissing); limit *= 2 {
-		if limit > 15*time.Second {
+		if limit > testwait.Limit {
 			t.Fatalf("want %q in the log: %s", texts, &log)
 		}
 		f := newFixture(t, nil, "signal.enabled.channels=kafka", "signal.kafka.bootstrap.servers="+servers)
 		f.logTo(slog.New(slog.NewTextHandler(&log, nil)))
 		ctx, cancel := context.WithTimeout(t.Context(), limit)
-		for ; ctx.Err() == nil && slices.ContainsFunc(texts, isMissing); time.Sleep(time.Millisecond) {
+		// If this attempt runs out of time, the loop makes another.
+		_ = testwait.Poll(ctx, func() error {
 			f.check(f.incremental.handleSignals(ctx))
-		}
+			if slices.ContainsFunc(texts, isMissing) {
+				return errors.New("a text is missing")
+			}
+			return nil
+		})
 		cancel()
 	}
 }
 
 func TestSignalsThatAreNotReadAreLogged(t *testing.T) {
 	t.Parallel()
-	cluster := kafkatest.Start(t, kafkatest.Topic("db-signal", 1))
+	cluster := testnode.Start(t, kafkatest.Topic("db-signal", 1))
 	producer, err := client.NewProducer(client.Properties{"bootstrap.servers": cluster.Addr()})
 	if err != nil {
 		t.Fatal(err)
@@ -114,7 +103,7 @@ func TestSignalsThatAreNotReadAreLogged(t *testing.T) {
 
 func TestFurtherPartitionsOfTheSignalTopicAreLogged(t *testing.T) {
 	t.Parallel()
-	awaitSignalLog(t, kafkatest.Start(t, kafkatest.Topic("db-signal", 3)).Addr(), "partitions=3")
+	awaitSignalLog(t, testnode.Start(t, kafkatest.Topic("db-signal", 3)).Addr(), "partitions=3")
 }
 
 func TestUnreachableSignalBrokersAreLogged(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/connect"
+	"barnabas/internal/base/testwait"
 )
 
 // Mark is a call of Batch.Mark.
@@ -55,9 +56,9 @@ func (s *Source) Poll(ctx context.Context, source connect.Source) error {
 	return source.Poll(ctx, batch{s: s})
 }
 
-// PollUntil polls until done holds, for two minutes at most.
+// PollUntil polls until done holds, for [testwait.Limit] at most.
 func (s *Source) PollUntil(ctx context.Context, source connect.Source, done func() bool) error {
-	for deadline := time.Now().Add(2 * time.Minute); !done(); {
+	for deadline := time.Now().Add(testwait.Limit); !done(); {
 		if time.Now().After(deadline) {
 			return context.DeadlineExceeded
 		}

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/connect/connectors/connectortest"
 )
 
@@ -63,8 +63,8 @@ func (k *Task) Try(done func() bool) (err error) {
 		ctx, k.cancel = context.WithCancel(context.Background())
 		k.running, err = k.Open(ctx, k.Connector)
 	}
-	for deadline := time.Now().Add(time.Minute); err == nil && !done(); {
-		if time.Now().After(deadline) {
+	for limit := testwait.Context(k.t); err == nil && !done(); {
+		if limit.Err() != nil {
 			k.t.Fatalf("nothing more happens after: %s", k.Events())
 		}
 		err = k.Poll(context.Background(), checkedSource{Source: k.running, task: k})

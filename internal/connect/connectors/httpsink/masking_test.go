@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"barnabas/connect"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 )
 
 // providingTask is a task with one value of a config provider.
@@ -31,7 +31,7 @@ func (r *rig) provide(value string) {
 }
 
 func TestEchoedValuesOfProvidersAreHidden(t *testing.T) {
-	servers := kafkatest.Start(t).Addr()
+	servers := testnode.Start(t).Addr()
 	for topic, c := range map[string]struct{ setting, value string }{
 		"path":     {setting: "http.api.url=SERVER/ok/T0HOOKSECRET99", value: "T0HOOKSECRET99"},
 		"query":    {setting: "http.api.url=SERVER/ok?x=T0HOOKSECRET99", value: "T0HOOKSECRET99"},

@@ -1,15 +1,15 @@
 package httpsink
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"barnabas/client"
 	"barnabas/connect"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -20,8 +20,7 @@ func (r *rig) reports(servers, topic string, count int) (all []string) {
 	r.must(err)
 	defer func() { r.must(consumer.Close()) }()
 	r.must(consumer.Assign(client.TopicPartition{Topic: topic}))
-	ctx, cancel := context.WithTimeout(r.Context(), time.Minute)
-	defer cancel()
+	ctx := testwait.Context(r)
 	for len(all) < count {
 		records, err := consumer.Poll(ctx)
 		r.must(err)
@@ -37,7 +36,7 @@ func (r *rig) reports(servers, topic string, count int) (all []string) {
 }
 
 func TestReports(t *testing.T) {
-	servers := kafkatest.Start(t).Addr()
+	servers := testnode.Start(t).Addr()
 	r := newRig(t, func(w http.ResponseWriter, c call) {
 		if c.body == "bad" {
 			reply(w, http.StatusUnprocessableEntity, "no")
@@ -60,7 +59,7 @@ func TestReports(t *testing.T) {
 }
 
 func TestOffsetWaitsForTheReport(t *testing.T) {
-	servers := kafkatest.Start(t, kafkatest.Topic("done", 1, "max.message.bytes=200")).Addr()
+	servers := testnode.Start(t, kafkatest.Topic("done", 1, "max.message.bytes=200")).Addr()
 	r := newRig(t, func(w http.ResponseWriter, _ call) { reply(w, http.StatusOK, strings.Repeat("x", 1000)) })
 	r.open("reporter.bootstrap.servers="+servers, "reporter.result.topic.name=done", "reporter.error.topic.name=")
 	if err := r.deliver(r.records("a=1")...); !connect.IsFatal(err) {
@@ -70,7 +69,7 @@ func TestOffsetWaitsForTheReport(t *testing.T) {
 }
 
 func TestResultReportsHaveNoCredentials(t *testing.T) {
-	servers := kafkatest.Start(t).Addr()
+	servers := testnode.Start(t).Addr()
 	r := newRig(t, func(w http.ResponseWriter, c call) { reply(w, http.StatusOK, c.uri+" "+c.header.Get("Authorization")) })
 	r.open("reporter.bootstrap.servers="+servers, "reporter.error.topic.name=", "http.api.url=SERVER/orders?token=hunter3", "auth.type=BASIC", "connection.user=ann", "connection.password=hunter2")
 	r.must(r.deliver(r.records("a=1")...))

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/kafkatest"
 )
 
@@ -21,7 +22,7 @@ func TestOnlyLiteralTopicACLsAreCopied(t *testing.T) {
 		must(t, configured(t, "source.cluster.bootstrap.servers", from.Addr(), "target.cluster.bootstrap.servers", to.Addr()).copyACLs(t.Context()))
 	}
 	must(t, source.admin.CreateACLs(t.Context(), acl("TOPIC", "p", "PREFIXED"), acl("GROUP", "g", "LITERAL"), acl("TOPIC", "t", "LITERAL")))
-	eventually(t, fmt.Sprint([]client.ACL{acl("TOPIC", "A.t", "LITERAL")}), func() string {
+	testwait.Equal(t, "the copied ACLs", fmt.Sprint([]client.ACL{acl("TOPIC", "A.t", "LITERAL")}), func() string {
 		copyACLs(source, target)
 		copied, err := target.admin.DescribeACLs(t.Context(), client.ACLFilter{})
 		must(t, err)

@@ -11,6 +11,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/connect"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/connect/connectors/connectortest"
 	"barnabas/kafkatest"
 )
@@ -73,12 +74,12 @@ func TestOnlyMirrorMakersOwnTopicsAndChosenConfigurationsAreCreated(t *testing.T
 	a := newSite(t, kafkatest.Topic("t", 1, "retention.ms=-1", "message.timestamp.type=LogAppendTime"))
 	c := configured(t, "source.cluster.bootstrap.servers", a.Addr(), "target.cluster.bootstrap.servers", a.Addr(),
 		"topics", "t", "replication.factor", "1", "offset-syncs.topic.replication.factor", "1")
-	eventually(t, "<nil>", func() string {
+	testwait.Equal(t, "a plan", "<nil>", func() string {
 		_, err := c.Plan(t.Context(), 1)
 		return fmt.Sprint(err)
 	})
 	for topic, want := range map[string]string{"A.t": "retention.ms=-1 ", "mm2-offset-syncs.B.internal": "cleanup.policy=compact "} {
-		eventually(t, want, func() (own string) {
+		testwait.Equal(t, "the topic's configuration", want, func() (own string) {
 			described, err := describeConfigs(t.Context(), a.admin, []string{topic})
 			must(t, err)
 			for _, e := range described[client.TopicConfigs(topic)] {

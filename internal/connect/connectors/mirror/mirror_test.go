@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/kafkatest"
 )
 
@@ -38,25 +39,25 @@ func TestTopicsAreMirroredAsTheyChange(t *testing.T) {
 	must(t, err)
 	a.write("orders", 0, "a", "b")
 	log, _ := start(t, properties(a.Addr(), b.Addr(), "topics.exclude=priv.*", "tasks.max=2"), "B")
-	eventually(t, "a b", b.values("A.orders", 0))
-	eventually(t, fmt.Sprintf("%#v %#v %#v %v", sent.Key, sent.Value, sent.Headers, sent.Timestamp), func() string {
+	testwait.Equal(t, "the values", "a b", b.values("A.orders", 0))
+	testwait.Equal(t, "the copy of the record", fmt.Sprintf("%#v %#v %#v %v", sent.Key, sent.Value, sent.Headers, sent.Timestamp), func() string {
 		for _, r := range b.read("A.orders", 1) {
 			return fmt.Sprintf("%#v %#v %#v %v", r.Key, r.Value, r.Headers, r.Timestamp)
 		}
 		return ""
 	})
-	eventually(t, "retention.ms=-1", b.ownConfigs("A.orders"))
+	testwait.Equal(t, "the topic's configuration", "retention.ms=-1", b.ownConfigs("A.orders"))
 
 	must(t, a.admin.AlterConfigs(ctx, client.TopicConfigs("orders"), client.Unset("retention.ms"), client.Set("segment.ms", "99999")))
-	eventually(t, "segment.ms=99999", b.ownConfigs("A.orders"))
+	testwait.Equal(t, "the topic's configuration", "segment.ms=99999", b.ownConfigs("A.orders"))
 	must(t, a.admin.CreatePartitions(ctx, "orders", 3))
 	must(t, a.admin.CreateTopics(ctx, client.NewTopic{Name: "new-1"}))
 	a.write("orders", 2, "c")
 	a.write("new-1", 0, "d")
 	a.write("orders", 0, "e")
-	eventually(t, "c", b.values("A.orders", 2))
-	eventually(t, "d", b.values("A.new-1", 0))
-	eventually(t, "a b e", b.values("A.orders", 0))
+	testwait.Equal(t, "the values", "c", b.values("A.orders", 2))
+	testwait.Equal(t, "the values", "d", b.values("A.new-1", 0))
+	testwait.Equal(t, "the values", "a b e", b.values("A.orders", 0))
 	if topics, _ := b.admin.ListTopics(ctx); slices.Contains(topics, "A.private") {
 		t.Errorf("the target has %v", topics)
 	}
@@ -75,14 +76,14 @@ func TestActiveActiveHasNoLoops(t *testing.T) {
 	a.write("t", 0, "from-a")
 	b.write("t", 0, "from-b")
 	start(t, properties(a.Addr(), b.Addr(), "B->A.enabled=true", "topics.exclude=", "offset-syncs.topic.location=target"))
-	eventually(t, "from-a", b.values("A.t", 0))
-	eventually(t, "from-b", a.values("B.t", 0))
-	eventually(t, "true", func() string {
-		return fmt.Sprint(len(a.read("B.heartbeats", 0)) > 0 && len(b.read("A.heartbeats", 0)) > 0)
+	testwait.Equal(t, "the values", "from-a", b.values("A.t", 0))
+	testwait.Equal(t, "the values", "from-b", a.values("B.t", 0))
+	testwait.Until(t, "heartbeats in both directions", func() bool {
+		return len(a.read("B.heartbeats", 0)) > 0 && len(b.read("A.heartbeats", 0)) > 0
 	})
 	// The plan that finds this topic has seen all remote ones.
 	must(t, b.admin.CreateTopics(t.Context(), client.NewTopic{Name: "u"}))
-	eventually(t, "B.checkpoints.internal B.heartbeats B.t B.u heartbeats mm2-configs.B.internal mm2-offset-syncs.B.internal mm2-offsets.B.internal mm2-status.B.internal t", func() string {
+	testwait.Equal(t, "the topics", "B.checkpoints.internal B.heartbeats B.t B.u heartbeats mm2-configs.B.internal mm2-offset-syncs.B.internal mm2-offsets.B.internal mm2-status.B.internal t", func() string {
 		topics, err := a.admin.ListTopics(t.Context())
 		must(t, err)
 		return strings.Join(topics, " ")
@@ -96,8 +97,8 @@ func TestIdentityPolicyKeepsNames(t *testing.T) {
 	a.write("B.orders", 0, "x", "y")
 	a.commit("one,two", "B.orders", 2)
 	start(t, properties(a.Addr(), b.Addr(), "replication.policy.class="+identityPolicy), "B")
-	eventually(t, "x y", b.values("B.orders", 0))
-	eventually(t, "2", b.committed("one,two", "B.orders"))
+	testwait.Equal(t, "the values", "x y", b.values("B.orders", 0))
+	testwait.Equal(t, "the committed offset", "2", b.committed("one,two", "B.orders"))
 }
 
 func TestGroupOffsetsSkipNoRecord(t *testing.T) {
@@ -142,17 +143,17 @@ func TestGroupOffsetsSkipNoRecord(t *testing.T) {
 			a.commit("g", "t", 3)
 			p := properties(a.Addr(), b.Addr(), "offset.lag.max=0", "B.exactly.once.source.support="+mode)
 			_, stop := start(t, p, "B")
-			eventually(t, "a b c d", b.values("A.t", 0))
-			eventually(t, "c d", rest)
+			testwait.Equal(t, "the values", "a b c d", b.values("A.t", 0))
+			testwait.Equal(t, "the records after the translated offset", "c d", rest)
 			stop()
 
 			transact(nil, "e", "f") // 10 and 11
 			a.commit("g", "t", 11)
 			start(t, p, "B")
-			eventually(t, "a b c d e f", b.values("A.t", 0))
-			eventually(t, "f", rest)
+			testwait.Equal(t, "the values", "a b c d e f", b.values("A.t", 0))
+			testwait.Equal(t, "the records after the translated offset", "f", rest)
 			a.commit("g", "t", 1)
-			eventually(t, "b c d e f", rest)
+			testwait.Equal(t, "the records after the translated offset", "b c d e f", rest)
 		})
 	}
 }
@@ -168,7 +169,7 @@ func TestCheckpointsWithoutOldSyncs(t *testing.T) {
 	p := properties(a.Addr(), b.Addr(), "offset.lag.max=0")
 	_, stop := start(t, p, "B")
 	for _, group := range []string{"kept", "rewound", "moved"} {
-		eventually(t, "3", b.committed(group, "A.t"))
+		testwait.Equal(t, "the committed offset", "3", b.committed(group, "A.t"))
 	}
 	stop()
 	// Only the newest sync is left, as after compaction.
@@ -180,12 +181,12 @@ func TestCheckpointsWithoutOldSyncs(t *testing.T) {
 	a.commit("moved", "t", 2)
 	b.commit("moved", "A.t", 5)
 	start(t, p, "B")
-	eventually(t, "2 0", b.lastCheckpoint("rewound"))
-	eventually(t, "0", b.committed("rewound", "A.t"))
+	testwait.Equal(t, "the last checkpoint", "2 0", b.lastCheckpoint("rewound"))
+	testwait.Equal(t, "the committed offset", "0", b.committed("rewound", "A.t"))
 	a.commit("rewound", "t", 6)
-	eventually(t, "6", b.committed("rewound", "A.t"))
-	eventually(t, "3 3", b.lastCheckpoint("kept"))
-	eventually(t, "5", b.committed("moved", "A.t"))
+	testwait.Equal(t, "the committed offset", "6", b.committed("rewound", "A.t"))
+	testwait.Equal(t, "the last checkpoint", "3 3", b.lastCheckpoint("kept"))
+	testwait.Equal(t, "the committed offset", "5", b.committed("moved", "A.t"))
 }
 
 func TestCheckpointOfDeletedRemoteTopicIsReplaced(t *testing.T) {
@@ -202,9 +203,9 @@ func TestCheckpointOfDeletedRemoteTopicIsReplaced(t *testing.T) {
 	a.commit("g", "t", 15)
 	write(offsetPair{upstream: 10, downstream: 500})
 	start(t, properties(a.Addr(), b.Addr()), "B")
-	eventually(t, "15 501", b.lastCheckpoint("g"))
+	testwait.Equal(t, "the last checkpoint", "15 501", b.lastCheckpoint("g"))
 	write(offsetPair{upstream: 20, downstream: 0}, offsetPair{upstream: 920, downstream: 900})
-	eventually(t, "15 0", b.lastCheckpoint("g"))
+	testwait.Equal(t, "the last checkpoint", "15 0", b.lastCheckpoint("g"))
 }
 
 func TestActiveGroupKeepsItsOffsets(t *testing.T) {
@@ -223,13 +224,13 @@ func TestActiveGroupKeepsItsOffsets(t *testing.T) {
 	a.commit("idle", "t", 3)
 	log, _ := start(t, properties(a.Addr(), b.Addr()), "B")
 	// The last record has a sync, although it is within offset.lag.max of the first.
-	eventually(t, "3", b.committed("idle", "A.t"))
-	eventually(t, "3 3", b.lastCheckpoint("busy"))
+	testwait.Equal(t, "the committed offset", "3", b.committed("idle", "A.t"))
+	testwait.Equal(t, "the last checkpoint", "3 3", b.lastCheckpoint("busy"))
 	if got := b.committed("busy", "A.t")(); got != "none" || log.String() != "" {
 		t.Errorf("the active group has the offset %s; warnings: %s", got, log)
 	}
 	must(t, member.Close())
-	eventually(t, "3", b.committed("busy", "A.t"))
+	testwait.Equal(t, "the committed offset", "3", b.committed("busy", "A.t"))
 }
 
 func TestClusterThatIsDownDelaysOnlyItsFlows(t *testing.T) {
@@ -240,9 +241,9 @@ func TestClusterThatIsDownDelaysOnlyItsFlows(t *testing.T) {
 	a.write("t", 0, "x")
 	must(t, c.Stop())
 	start(t, properties(a.Addr(), b.Addr(), "clusters=A,B,C", "C.bootstrap.servers="+c.Addr(), "A->C.enabled=true", "emit.heartbeats.enabled=false"))
-	eventually(t, "x", b.values("A.t", 0))
+	testwait.Equal(t, "the values", "x", b.values("A.t", 0))
 	must(t, c.Restart())
-	eventually(t, "x", c.values("A.t", 0))
+	testwait.Equal(t, "the values", "x", c.values("A.t", 0))
 }
 
 func TestTooManyReplicasNameTheKey(t *testing.T) {
@@ -250,9 +251,7 @@ func TestTooManyReplicasNameTheKey(t *testing.T) {
 	a := newSite(t, kafkatest.Topic("t", 1))
 	b := newSite(t)
 	log, _ := start(t, properties(a.Addr(), b.Addr(), "replication.factor=2"), "B")
-	eventually(t, "true", func() string {
-		return fmt.Sprint(strings.Contains(log.String(), "target cluster B: creating topics (check replication.factor)"))
-	})
+	log.Await(t, "target cluster B: creating topics (check replication.factor)")
 }
 
 func TestMistakesStopTheStart(t *testing.T) {
@@ -268,7 +267,7 @@ func TestMistakesStopTheStart(t *testing.T) {
 		"A->B.enabled=false;emit.heartbeats.enabled=false": "no flow is enabled",
 		"B->A.enabled=true;replication.policy.class=" + identityPolicy: "records would loop",
 	} {
-		err := run(t.Context(), properties("127.0.0.1:1", "127.0.0.1:1", strings.Split(lines, ";")...), new(warnings))
+		err := run(t.Context(), properties("127.0.0.1:1", "127.0.0.1:1", strings.Split(lines, ";")...), new(testwait.Log))
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", lines, err, want)
 		}

@@ -7,12 +7,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/connect/convert"
 	"barnabas/internal/connect/worker"
 	"barnabas/internal/httpd"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -20,17 +21,6 @@ func must(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-func eventually(t *testing.T, want string, observe func() string) {
-	t.Helper()
-	deadline := time.Now().Add(time.Minute)
-	for got := observe(); got != want; got = observe() {
-		if time.Now().After(deadline) {
-			t.Fatalf("got %q, want %q", got, want)
-		}
-		time.Sleep(10 * time.Millisecond)
 	}
 }
 
@@ -43,7 +33,7 @@ type site struct {
 }
 
 func newSite(t *testing.T, options ...kafkatest.Option) *site {
-	s := &site{t: t, Node: kafkatest.Start(t, append(options, kafkatest.Config("auto.create.topics.enable", "false"),
+	s := &site{t: t, Node: testnode.Start(t, append(options,
 		kafkatest.Config("transaction.state.log.replication.factor", "1"), kafkatest.Config("transaction.state.log.min.isr", "1"))...)}
 	var err error
 	s.admin, err = client.NewAdmin(client.Properties{"bootstrap.servers": s.Addr()})
@@ -68,8 +58,7 @@ func (s *site) write(topic string, partition int32, values ...string) {
 // read returns the committed records of a partition, or none if it does not exist.
 func (s *site) read(topic string, partition int32) (all []*client.Record) {
 	s.t.Helper()
-	ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
-	defer cancel()
+	ctx := testwait.Context(s.t)
 	p := client.TopicPartition{Topic: topic, Partition: partition}
 	if counts, _ := countPartitions(ctx, s.admin, []string{topic}); counts[topic] <= int(partition) {
 		return nil
@@ -151,33 +140,15 @@ func properties(a, b string, lines ...string) map[string]string {
 	return p
 }
 
-// warnings collects the log's warnings and errors.
-type warnings struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (w *warnings) Write(p []byte) (int, error) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.text.Write(p)
-}
-
-func (w *warnings) String() string {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.text.String()
-}
-
-func run(ctx context.Context, p map[string]string, log *warnings, targets ...string) error {
+func run(ctx context.Context, p map[string]string, log *testwait.Log, targets ...string) error {
 	env := httpd.Environment{Log: slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn})), Ready: func([]string) {}}
 	return worker.RunMirrorMaker(ctx, append(convert.Plugins(), Plugins()...), p, targets, env)
 }
 
 // start runs a MirrorMaker until stop is called or the test ends.
-func start(t *testing.T, p map[string]string, targets ...string) (log *warnings, stop func()) {
+func start(t *testing.T, p map[string]string, targets ...string) (log *testwait.Log, stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
-	log = new(warnings)
+	log = new(testwait.Log)
 	ended := make(chan error, 1)
 	go func() { ended <- run(ctx, p, log, targets...) }()
 	stop = sync.OnceFunc(func() {

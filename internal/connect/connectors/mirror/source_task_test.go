@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/connect/connectors/connectortest"
 	"barnabas/kafkatest"
 )
@@ -80,8 +81,8 @@ func TestIdleTaskReportsASourceClusterThatIsDown(t *testing.T) {
 		err := source.Poll(t.Context(), discard{})
 		return fmt.Sprint("error ", err != nil, ", retry ", connect.IsRetry(err))
 	}
-	eventually(t, "error false, retry false", probe)
+	testwait.Equal(t, "the result of a probe", "error false, retry false", probe)
 	must(t, a.Stop())
-	eventually(t, "error true, retry true", probe)
+	testwait.Equal(t, "the result of a probe", "error true, retry true", probe)
 	must(t, source.Close())
 }

@@ -11,6 +11,7 @@ import (
 	"barnabas/client"
 	"barnabas/connect"
 	"barnabas/internal/connect/connectors/connectortest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -73,7 +74,7 @@ func TestWhichCheckpointsReplaceTheLast(t *testing.T) {
 
 func TestProgressOfConsumersInTheTargetIsKept(t *testing.T) {
 	t.Parallel()
-	admin, err := client.NewAdmin(client.Properties{"bootstrap.servers": kafkatest.Start(t, kafkatest.Topic("t", 1)).Addr()})
+	admin, err := client.NewAdmin(client.Properties{"bootstrap.servers": testnode.Start(t, kafkatest.Topic("t", 1)).Addr()})
 	must(t, err)
 	defer func() { must(t, admin.Close()) }()
 	task := &checkpointTask{targetAdmin: admin, committed: map[checkpointKey]int64{}}

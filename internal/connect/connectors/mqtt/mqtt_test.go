@@ -14,6 +14,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/connect"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/connect/connectors/connectortest"
 )
 
@@ -62,7 +63,7 @@ func open(t *testing.T, worker *connectortest.Source, config map[string]string) 
 	b.source, err = worker.Open(t.Context(), c)
 	must(t, err)
 	b.Conn = <-accepted
-	must(t, b.SetDeadline(time.Now().Add(time.Minute)))
+	must(t, b.SetDeadline(time.Now().Add(testwait.Limit)))
 	t.Cleanup(func() {
 		_ = b.Close()
 		_ = b.source.Close()
@@ -109,8 +110,8 @@ func (h *held) AddThen(_ *connect.Record, done func(client.RecordMetadata)) erro
 // pollUntil polls the task into batch until done reports true.
 func (b *broker) pollUntil(batch *held, done func() bool) {
 	b.t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); {
-		if time.Now().After(deadline) {
+	for ctx := testwait.Context(b.t); !done(); {
+		if ctx.Err() != nil {
 			b.t.Fatalf("timed out after %d messages", len(batch.deliver))
 		}
 		must(b.t, b.source.Poll(b.t.Context(), batch))

@@ -12,6 +12,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/connect"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/connect/connectors/connectortest"
 	"barnabas/internal/connect/convert/textvalue"
 )
@@ -163,13 +164,13 @@ func TestBlockedConnectionIsKeptAndNothingIsRepeated(t *testing.T) {
 	s := r.sink.(*sink)
 	blocked.Store(true)
 	p.method(connectionBlocked, "low on memory")
-	await(t, "the alarm", func() bool { return s.publisher.alarm.Load() != nil })
+	testwait.Until(t, "the alarm", func() bool { return s.publisher.alarm.Load() != nil })
 	isRetry(t, r.put(t, "a"), "low on memory")
 	isRetry(t, r.put(t, "a"), "low on memory")
-	await(t, "the message", func() bool { return r.received() != "" })
+	testwait.Until(t, "the message", func() bool { return r.received() != "" })
 	p.method(connectionUnblocked)
 	p.confirm(published{tag: 1})
-	await(t, "the confirmation", func() bool { return len(s.flight) > 0 })
+	testwait.Until(t, "the confirmation", func() bool { return len(s.flight) > 0 })
 	must(t, r.put(t, "a"))
 	equal(t, "published", r.received(), "a")
 	equal(t, "further connections", len(r.peers), 0)

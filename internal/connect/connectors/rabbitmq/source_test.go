@@ -13,6 +13,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/connect"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/connect/connectors/connectortest"
 	"barnabas/internal/connect/convert/textvalue"
 )
@@ -104,7 +105,7 @@ func TestClosedChannelEndsTheTask(t *testing.T) {
 	must(t, r.read(t, 1))
 	r.deliver(r.consumer, 2, "requeued")
 	r.closeChannel(406, "PRECONDITION_FAILED - delivery acknowledgement on channel 1 timed out")
-	await(t, "the close", r.source.session.channel.IsClosed)
+	testwait.Until(t, "the close", r.source.session.channel.IsClosed)
 	err := r.Poll(t.Context(), r.source)
 	contains(t, err, "timed out")
 	equal(t, "Retry or Fatal", connect.IsRetry(err) || connect.IsFatal(err), false)
@@ -119,7 +120,7 @@ func TestCancelledConsumerEndsTheTaskAfterItsMessages(t *testing.T) {
 	r.deliver(r.consumer, 1, "the only copy")
 	r.method(basicCancel, r.consumer, true)
 	var err error
-	await(t, "an error", func() bool {
+	testwait.Until(t, "an error", func() bool {
 		err = r.Poll(t.Context(), r.source)
 		return err != nil
 	})
@@ -140,7 +141,7 @@ func TestMissingQueueIsSkippedUntilItIsAvailable(t *testing.T) {
 	defer func() { must(t, opened.Close()) }()
 	equal(t, "consumers", len((<-broker.peers).consumers), 1)
 	broker.lacksQueue.Store(false)
-	await(t, "an error", func() bool {
+	testwait.Until(t, "an error", func() bool {
 		err = worker.Poll(t.Context(), opened)
 		return err != nil
 	})
@@ -254,7 +255,7 @@ func TestQueuesAreDividedAmongTasks(t *testing.T) {
 // expectEvents waits for as many methods as it expects.
 func (p *peer) expectEvents(t *testing.T, want ...string) {
 	t.Helper()
-	await(t, strings.Join(want, ", "), func() bool { return len(p.events) >= len(want) })
+	testwait.Until(t, strings.Join(want, ", "), func() bool { return len(p.events) >= len(want) })
 	for _, event := range want {
 		equal(t, "method", <-p.events, event)
 	}
@@ -282,7 +283,7 @@ func (r *sourceRig) receive(t *testing.T, b *heldBatch, count int) {
 	for tag := len(b.done) + 1; tag <= want; tag++ {
 		r.deliver(r.consumer, uint64(tag), "a")
 	}
-	await(t, "the messages", func() bool {
+	testwait.Until(t, "the messages", func() bool {
 		must(t, r.source.Poll(t.Context(), b))
 		return len(b.done) == want
 	})

@@ -192,9 +192,9 @@ func withoutBrokers(t *testing.T) *cluster {
 	return &cluster{ctx: testwait.Context(t), world: &world{t: t, tasks: map[TaskID]*fakeTask{}, starts: map[TaskID]int{}, plans: map[string]int{}, planErr: map[string]error{}}}
 }
 
-func newCluster(t *testing.T) *cluster {
+func newCluster(t *testing.T, options ...kafkatest.Option) *cluster {
 	c := withoutBrokers(t)
-	c.broker = testnode.Start(t, kafkatest.Config("group.min.session.timeout.ms", "100"))
+	c.broker = testnode.Start(t, append(options, kafkatest.Config("group.min.session.timeout.ms", "100"))...)
 	c.seeds = c.broker.Addr()
 	c.group = testGroup()
 	return c

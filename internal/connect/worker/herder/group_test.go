@@ -265,7 +265,7 @@ func TestWorkerDoesNotJoinJavaWorkers(t *testing.T) {
 }
 
 func TestUnsuitableInternalTopicsAreRefused(t *testing.T) {
-	c := newCluster(t)
+	c := newCluster(t, testnode.AutoCreateTopics()) // A worker that may create no topic must not let the broker do it.
 	admin, err := client.NewAdmin(c.connection())
 	c.must(err)
 	c.must(admin.CreateTopics(c.ctx, client.NewTopic{Name: "wide", Partitions: 2, Configs: map[string]string{"cleanup.policy": "compact"}}, client.NewTopic{Name: "deleting"}))

@@ -14,6 +14,7 @@ import (
 	"barnabas/connect"
 	"barnabas/internal/connect/connectors/cdc"
 	"barnabas/internal/connect/connectors/dbtest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -144,7 +145,7 @@ func TestHistoryIsNotContactedUnlessARowNeedsIt(t *testing.T) {
 
 func TestHistoryTopicIsOnlyRead(t *testing.T) {
 	t.Parallel()
-	broker := kafkatest.Start(t, kafkatest.Topic("h", 1), kafkatest.Config("auto.create.topics.enable", "true"))
+	broker := testnode.Start(t, kafkatest.Topic("h", 1), testnode.AutoCreateTopics())
 	producer, err := client.NewProducer(client.Properties{"bootstrap.servers": broker.Addr()})
 	if err != nil {
 		t.Fatal(err)

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/connect/connectors/dbtest"
 )
 
@@ -66,13 +66,10 @@ func TestPartialOffsetOfAnotherTransactionSkipsNothing(t *testing.T) {
 // awaitSlot waits for a condition, which it checks under the server's lock.
 func (s *fakeServer) awaitSlot(condition func() bool) {
 	s.Helper()
-	deadline := time.Now().Add(time.Minute)
-	for holds := false; !holds; time.Sleep(time.Millisecond) {
+	testwait.Until(s, "the expected status message", func() (holds bool) {
 		s.Do(func() { holds = condition() })
-		if !holds && time.Now().After(deadline) {
-			s.Fatal("the expected status message does not arrive")
-		}
-	}
+		return holds
+	})
 }
 
 // confirmed returns the slot's position after the task has sent further status messages.
