@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/kafkatest"
 )
 
@@ -45,9 +45,10 @@ func TestCounterResumesAfterRestart(t *testing.T) {
 			fmt.Fprintln(&want, n+1)
 		}
 		var got []byte
-		for deadline := time.Now().Add(time.Minute); len(got) < want.Len() && time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
+		testwait.Until(t, fmt.Sprint("the numbers up to ", limit), func() bool {
 			got, _ = os.ReadFile(filepath.Join(dir, "out")) // it may not exist yet
-		}
+			return len(got) >= want.Len()
+		})
 		stop()
 		if string(got) != want.String() {
 			t.Fatalf("the file does not hold the numbers up to %d once each, but %d lines", limit, strings.Count(string(got), "\n"))

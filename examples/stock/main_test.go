@@ -11,9 +11,9 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/kafkatest"
 	"barnabas/streams"
 	"barnabas/streams/streamstest"
@@ -55,20 +55,20 @@ func startInstance(t *testing.T, bootstrap string) (url string) {
 // await repeats a request until it succeeds with a body that accept accepts.
 func await(t *testing.T, url string, accept func(body string) bool) {
 	t.Helper()
-	for deadline := time.Now().Add(90 * time.Second); ; time.Sleep(10 * time.Millisecond) {
-		var body []byte
+	testwait.NoError(t, url, func() error {
 		response, err := http.Get(url)
-		if err == nil {
-			body, err = io.ReadAll(response.Body)
-			err = errors.Join(err, response.Body.Close())
+		if err != nil {
+			return err
 		}
-		if err == nil && response.StatusCode == http.StatusOK && accept(strings.TrimSpace(string(body))) {
-			return
+		body, err := io.ReadAll(response.Body)
+		if err := errors.Join(err, response.Body.Close()); err != nil {
+			return err
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%s: %q, %v", url, body, err)
+		if response.StatusCode != http.StatusOK || !accept(strings.TrimSpace(string(body))) {
+			return fmt.Errorf("%s: %q", response.Status, body)
 		}
-	}
+		return nil
+	})
 }
 
 func TestEachOfTwoInstancesServesAllItems(t *testing.T) {

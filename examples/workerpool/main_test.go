@@ -6,13 +6,13 @@ import (
 	"maps"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/kafkatest"
 )
 
@@ -21,7 +21,7 @@ func TestFailedJobsRunAgainAndOthersOnce(t *testing.T) {
 		kafkatest.Config("group.share.min.heartbeat.interval.ms", "100"),
 		kafkatest.Config("group.share.heartbeat.interval.ms", "100"),
 		kafkatest.Config("group.share.assignment.interval.ms", "0"))
-	ctx, stop := context.WithTimeout(t.Context(), time.Minute)
+	ctx, stop := context.WithCancel(testwait.Context(t))
 	defer stop()
 	fill(ctx, t, node.Addr(), "1ms", "nonsense", "2ms", "3ms")
 
