@@ -14,7 +14,7 @@ import (
 	"barnabas/internal/formats/schemas"
 )
 
-var jsonPairs = flag.Uint64("json-pairs", 1200, "how many pairs of JSON Schemas the property test generates")
+var seeds = flag.Uint64("seeds", 1200, "how many pairs of JSON Schemas the property test generates")
 
 type object = map[string]any
 
@@ -186,9 +186,9 @@ func (g *jsonGenerator) mutate() {
 
 // The other library decides what is valid, and this package must agree with it.
 func TestCompatibleJSONSchemasAcceptOldData(t *testing.T) {
-	t.Run("any keywords", func(t *testing.T) { checkJSONPairs(t, *jsonPairs, 20, (*jsonGenerator).randomRoot) })
-	t.Run("overlapping oneOf", func(t *testing.T) { checkJSONPairs(t, *jsonPairs/3, 5, (*jsonGenerator).overlappingRoot) })
-	t.Run("patterns", func(t *testing.T) { checkJSONPairs(t, *jsonPairs/3, 20, (*jsonGenerator).patternRoot) })
+	t.Run("any keywords", func(t *testing.T) { checkJSONPairs(t, *seeds, 20, (*jsonGenerator).randomRoot) })
+	t.Run("overlapping oneOf", func(t *testing.T) { checkJSONPairs(t, *seeds/3, 5, (*jsonGenerator).overlappingRoot) })
+	t.Run("patterns", func(t *testing.T) { checkJSONPairs(t, *seeds/3, 20, (*jsonGenerator).patternRoot) })
 }
 
 // checkJSONPairs fails unless, on average, at least leastRead records are read for a compatible pair.

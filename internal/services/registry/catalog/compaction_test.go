@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-var compactionSeeds = flag.Uint64("compaction-seeds", 60, "the number of random topics to compact")
+var seeds = flag.Uint64("seeds", 60, "the number of random topics to compact")
 
 // compactPrefix is one run of the log cleaner. It cleans the records before a random offset, and
 // drops some of the tombstones among them.
@@ -166,7 +166,7 @@ func lines(log []Record) (text string) {
 }
 
 func TestEveryCompactedFormOfATopicGivesTheSameState(t *testing.T) {
-	for seed := range *compactionSeeds {
+	for seed := range *seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { checkCompaction(t, rand.New(rand.NewPCG(seed, 2))) })
 	}
 }
