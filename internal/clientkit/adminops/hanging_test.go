@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"barnabas/client"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -18,7 +19,7 @@ func TestATransactionThatItsCoordinatorKnowsIsNeverCalledHanging(t *testing.T) {
 		}
 	}
 	ctx := t.Context()
-	servers := kafkatest.Start(t, kafkatest.Topic("t", 2)).Addr()
+	servers := testnode.Start(t, kafkatest.Topic("t", 2)).Addr()
 	admin, err := client.NewAdmin(client.Properties{"bootstrap.servers": servers})
 	must(err)
 	defer func() { must(admin.Close()) }()

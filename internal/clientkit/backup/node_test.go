@@ -5,11 +5,11 @@ import (
 	"regexp"
 	"slices"
 	"testing"
-	"time"
 
 	"barnabas/client"
 	"barnabas/internal/adminconn"
 	"barnabas/internal/base/testrun"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/clientkit/backup/inspect"
 	"barnabas/internal/clientkit/backup/journal"
 	"barnabas/internal/clientkit/backup/state"
@@ -19,6 +19,7 @@ import (
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/remotelog"
 	"barnabas/internal/remotelog/bucket"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -31,15 +32,6 @@ func check(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-func await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out: %s", what)
-		}
 	}
 }
 
@@ -87,9 +79,9 @@ func keysOf(t *testing.T, r *Runner, point state.Point, topic string) (keys []st
 func TestANodeWithoutTieredStorageIsBackedUp(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
-	cluster := connect(t, kafkatest.Start(t, kafkatest.Topic("in", 1), kafkatest.Topic("out", 1, "max.message.bytes=99999")))
+	cluster := connect(t, testnode.Start(t, kafkatest.Topic("in", 1), kafkatest.Topic("out", 1, "max.message.bytes=99999")))
 	check(t, cluster.Admin.AlterConfigs(ctx, client.BrokerConfigs(""), client.Set("message.max.bytes", "2000000"), client.Set("plugin.password", password)))
-	await(t, "the defaults", func() bool { return len(must(cluster.Admin.DescribeConfigs(ctx, client.BrokerConfigs("")))) >= 2 })
+	testwait.Until(t, "the defaults", func() bool { return len(must(cluster.Admin.DescribeConfigs(ctx, client.BrokerConfigs("")))) >= 2 })
 	r := openRunner(t, cluster, t.TempDir(), Scope{Include: regexp.MustCompile("")})
 	p := openProducer(t, cluster, client.Properties{"transactional.id": "app", "compression.type": "zstd"})
 	check(t, p.InitTransactions(ctx))
@@ -133,7 +125,7 @@ func TestClusterBackupNeedsOnlyItsDocumentedPermissions(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	dir := t.TempDir()
-	cluster := connect(t, kafkatest.Start(t, kafkatest.Tiered(dir),
+	cluster := connect(t, testnode.Start(t, kafkatest.Tiered(dir),
 		kafkatest.Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"), kafkatest.Config("allow.everyone.if.no.acl.found", "true"),
 		kafkatest.Topic("tiered", 1, "remote.storage.enable=true", "internal.segment.bytes=5000"), kafkatest.Topic("table", 1, "cleanup.policy=compact"), kafkatest.Topic("plain", 1)))
 	p := openProducer(t, cluster, nil)
@@ -144,7 +136,7 @@ func TestClusterBackupNeedsOnlyItsDocumentedPermissions(t *testing.T) {
 	tiered := must(cluster.Topic(ctx, "tiered"))
 	var catalog inspect.Catalog
 	var segments []remotelog.Segment
-	await(t, "the upload", func() bool {
+	testwait.Until(t, "the upload", func() bool {
 		check(t, catalog.CatchUp(ctx, cluster))
 		segments = catalog.All(tiered.Partition(0))
 		return len(segments) == 1 && catalog.Finished(segments[0])
@@ -161,7 +153,7 @@ func TestClusterBackupNeedsOnlyItsDocumentedPermissions(t *testing.T) {
 	allow("TOPIC", "table", "READ")
 	allow("TOPIC", kafka.RemoteLogMetadataTopic, "READ")
 	check(t, cluster.Admin.CreateACLs(ctx, acls...))
-	await(t, "the ACLs", func() bool { return len(must(cluster.Admin.DescribeACLs(ctx, client.ACLFilter{}))) == len(acls) })
+	testwait.Until(t, "the ACLs", func() bool { return len(must(cluster.Admin.DescribeACLs(ctx, client.ACLFilter{}))) == len(acls) })
 
 	r := openRunner(t, cluster, dir, Scope{})
 	result := must(r.Once(ctx))

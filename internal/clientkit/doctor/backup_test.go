@@ -9,12 +9,12 @@ import (
 	"testing"
 
 	"barnabas/internal/clientkit/backup/status"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 )
 
 func TestABackupThatIsBehindOrDownIsCritical(t *testing.T) {
 	t.Parallel()
-	p := connect(t, nil, kafkatest.Start(t).Addr())
+	p := connect(t, nil, testnode.Start(t).Addr())
 	id := p.expect(OK).ClusterID
 	var report atomic.Pointer[status.Report]
 	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

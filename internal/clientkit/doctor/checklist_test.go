@@ -6,6 +6,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/clientkit/balance"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -99,7 +100,7 @@ func TestChecklist(t *testing.T) {
 
 func TestChecklistReadsTheSettingsOfACluster(t *testing.T) {
 	t.Parallel()
-	c := kafkatest.StartCluster(t, 3, kafkatest.Config(autoCreateKey, "true"), kafkatest.NodeConfig(2, offsetsFactorKey, "2"),
+	c := testnode.StartCluster(t, 3, kafkatest.Config(autoCreateKey, "true"), kafkatest.NodeConfig(2, offsetsFactorKey, "2"),
 		kafkatest.Topic("t", 1, "min.insync.replicas=1", "unclean.leader.election.enable=true"))
 	connect(t, nil, c.Addrs()...).expect(OK, "note checklist: No broker has a broker.rack", "only one broker has: 1. [t]",
 		"can lose acknowledged records: 1. [t]", "node 2: offsets.topic.replication.factor=2", "to do everything: 3.", "asks for it: 3.")

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/security/credentials/ca"
 )
 
@@ -34,7 +35,7 @@ func TestAnExpiredCertificateCallsForRenewal(t *testing.T) {
 	roots := x509.NewCertPool()
 	roots.AddCert(authority.Certificate)
 	_, failure := tls.Dial("tcp", listener.Addr().String(), &tls.Config{RootCAs: roots})
-	e := &exam{Options: Options{SecurityProtocol: "SSL", Timeout: time.Minute}}
+	e := &exam{Options: Options{SecurityProtocol: "SSL", Timeout: testwait.Limit}}
 	if cause, action := e.explain(t.Context(), listener.Addr().String(), failure); !strings.Contains(cause, "expired") || !strings.Contains(action, "barnabas secure renew") {
 		t.Errorf("%s: %s", cause, action)
 	}

@@ -21,8 +21,10 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/adminconn"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/clientopt"
 	"barnabas/internal/security/credentials/ca"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -63,15 +65,15 @@ func lines(r *Report) (text string) {
 // expect waits for a report that has the status and contains the texts.
 func (p *patient) expect(status Severity, texts ...string) *Report {
 	p.t.Helper()
-	for start := time.Now(); ; time.Sleep(50 * time.Millisecond) {
-		r := Run(p.t.Context(), p.conn, p.options)
-		if r.Status == status && !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(lines(r), text) }) {
-			return r
+	var r *Report
+	testwait.NoError(p.t, "a report", func() error {
+		r = Run(p.t.Context(), p.conn, p.options)
+		if r.Status != status || slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(lines(r), text) }) {
+			return fmt.Errorf("status %s, want %s and %q:\n%s", r.Status, status, texts, lines(r))
 		}
-		if time.Since(start) > 45*time.Second {
-			p.t.Fatalf("status %s, want %s and %q:\n%s", r.Status, status, texts, lines(r))
-		}
-	}
+		return nil
+	})
+	return r
 }
 
 // relay forwards connections to an address that can change. Without one it closes them.
@@ -107,8 +109,8 @@ func startRelay(t *testing.T) *relay {
 func TestWrongAdvertisedAddresses(t *testing.T) {
 	t.Parallel()
 	r := startRelay(t)
-	c := kafkatest.StartCluster(t, 3, kafkatest.NodeConfig(3, "advertised.listeners", "PLAINTEXT://"+r.Addr().String()))
-	other := kafkatest.Start(t)
+	c := testnode.StartCluster(t, 3, kafkatest.NodeConfig(3, "advertised.listeners", "PLAINTEXT://"+r.Addr().String()))
+	other := testnode.Start(t)
 	web := httptest.NewServer(http.NotFoundHandler())
 	defer web.Close()
 	p := connect(t, nil, c.Node(1).Addr())
@@ -138,7 +140,7 @@ func TestSecurityMismatches(t *testing.T) {
 	pair, err := authority.Issue(pkix.Name{CommonName: "node"}, []string{"127.0.0.1"}, time.Now().Add(48*time.Hour))
 	must(t, err)
 	const module = `org.apache.kafka.common.security.plain.PlainLoginModule required username="u" `
-	n := kafkatest.Start(t, kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_SSL,CONTROLLER:PLAINTEXT"),
+	n := testnode.Start(t, kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_SSL,CONTROLLER:PLAINTEXT"),
 		kafkatest.Config("inter.broker.listener.name", "PLAINTEXT"), kafkatest.Config("barnabas.admin.listener", "127.0.0.1:0"),
 		kafkatest.Config("sasl.enabled.mechanisms", "PLAIN"), kafkatest.Config("listener.name.plaintext.plain.sasl.jaas.config", module+`password="p" user_u="p";`),
 		kafkatest.Config("ssl.keystore.type", "PEM"), kafkatest.Config("ssl.keystore.key", string(pair.KeyPEM)), kafkatest.Config("ssl.keystore.certificate.chain", string(pair.CertPEM)),
@@ -154,18 +156,18 @@ func TestSecurityMismatches(t *testing.T) {
 	with("security.protocol", "SSL").expect(Critical, "expects SASL_SSL, and this client uses SSL")
 	with("ssl.truststore.certificates", string(stranger.CertPEM)).expect(Critical, "has a certificate that this client rejects")
 	with("sasl.jaas.config", module+`password="wrong";`).expect(Critical, "rejects the login")
-	connect(t, client.Properties{"security.protocol": "SSL"}, kafkatest.Start(t).Addr()).expect(Critical, "expects PLAINTEXT, and this client uses SSL")
+	connect(t, client.Properties{"security.protocol": "SSL"}, testnode.Start(t).Addr()).expect(Critical, "expects PLAINTEXT, and this client uses SSL")
 }
 
 func TestAnOffsetsTopicThatCannotBeCreated(t *testing.T) {
 	t.Parallel()
-	n := kafkatest.Start(t, kafkatest.Config(offsetsFactorKey, "3"))
+	n := testnode.Start(t, kafkatest.Config(offsetsFactorKey, "3"))
 	connect(t, nil, n.Addr()).expect(Critical, "Consumer groups cannot work: __consumer_offsets needs 3 brokers")
 }
 
 func TestFailuresOfNodes(t *testing.T) {
 	t.Parallel()
-	c := kafkatest.StartCluster(t, 3, kafkatest.Topic("two", 1), kafkatest.Topic("three", 1, "min.insync.replicas=3"))
+	c := testnode.StartCluster(t, 3, kafkatest.Topic("two", 1), kafkatest.Topic("three", 1, "min.insync.replicas=3"))
 	p := connect(t, nil, c.Node(1).Addr())
 	for name, broker := range map[string]int32{"lost": 3, "moving": 1} {
 		_, err := p.conn.Any(t.Context(), &kmsg.CreateTopicsRequest{TimeoutMillis: 60_000, Topics: []kmsg.CreateTopicsRequestTopic{
@@ -192,7 +194,7 @@ func TestFailuresOfNodes(t *testing.T) {
 
 func TestAThrottleThatStallsAReassignment(t *testing.T) {
 	t.Parallel()
-	c := kafkatest.StartCluster(t, 2, kafkatest.Config("default.replication.factor", "1"), kafkatest.Config("replica.fetch.max.bytes", "1024"),
+	c := testnode.StartCluster(t, 2, kafkatest.Config("default.replication.factor", "1"), kafkatest.Config("replica.fetch.max.bytes", "1024"),
 		kafkatest.Topic("t", 1, "follower.replication.throttled.replicas=*"))
 	producer, err := kgo.NewClient(kgo.SeedBrokers(c.Addrs()...), kgo.DefaultProduceTopic("t"), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	must(t, err)
@@ -211,7 +213,7 @@ func TestAThrottleThatStallsAReassignment(t *testing.T) {
 
 func TestOnlyATransactionWithoutACoordinatorHangs(t *testing.T) {
 	t.Parallel()
-	n := kafkatest.Start(t, kafkatest.Config("transaction.partition.verification.enable", "false"), kafkatest.Topic("t", 1), kafkatest.Topic("healthy", 1))
+	n := testnode.Start(t, kafkatest.Config("transaction.partition.verification.enable", "false"), kafkatest.Topic("t", 1), kafkatest.Topic("healthy", 1))
 	p := connect(t, nil, n.Addr())
 	old := time.Now().Add(-time.Hour)
 	producer, err := kgo.NewClient(kgo.SeedBrokers(n.Addr()), kgo.TransactionalID("current"), kgo.TransactionTimeout(10*time.Minute))

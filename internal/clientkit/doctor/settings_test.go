@@ -9,12 +9,13 @@ import (
 	"barnabas/client"
 	"barnabas/internal/clientkit/balance"
 	"barnabas/internal/config/protection"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 func TestAMinISRInTheFilesThatTheClusterOverrides(t *testing.T) {
 	t.Parallel()
-	c := kafkatest.StartCluster(t, 2, kafkatest.Config("min.insync.replicas", "2"))
+	c := testnode.StartCluster(t, 2, kafkatest.Config("min.insync.replicas", "2"))
 	p := connect(t, nil, c.Addrs()...)
 	p.expect(OK)
 	must(t, p.admin.AlterConfigs(t.Context(), client.BrokerConfigs(""), client.Set("min.insync.replicas", "1")))
@@ -26,7 +27,7 @@ func TestAMinISRInTheFilesThatTheClusterOverrides(t *testing.T) {
 
 func TestEligibleLeaderReplicasThatAreOff(t *testing.T) {
 	t.Parallel()
-	c := kafkatest.StartCluster(t, 2, kafkatest.Topic("t", 1))
+	c := testnode.StartCluster(t, 2, kafkatest.Topic("t", 1))
 	p := connect(t, nil, c.Addrs()...)
 	setLevel := func(level int16, upgradeType int8) {
 		r, err := p.conn.Any(t.Context(), &kmsg.UpdateFeaturesRequest{TimeoutMillis: 60_000, FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{

@@ -13,6 +13,7 @@ import (
 	"barnabas/internal/clientkit/balance"
 	"barnabas/internal/clientkit/groupadmin"
 	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -38,7 +39,7 @@ func (p *patient) joinStreamsGroup() {
 
 func TestAShareStateTopicThatCannotBeCreated(t *testing.T) {
 	t.Parallel()
-	n := kafkatest.Start(t, kafkatest.Config(shareFactorKey, "3"), kafkatest.Topic("jobs", 1))
+	n := testnode.Start(t, kafkatest.Config(shareFactorKey, "3"), kafkatest.Topic("jobs", 1))
 	p := connect(t, nil, n.Addr())
 	p.joinStreamsGroup()
 	if r := p.expect(OK); strings.Contains(lines(r), "group") {
@@ -57,7 +58,7 @@ func TestAShareStateTopicThatCannotBeCreated(t *testing.T) {
 // A minimum ISR above the replication factor blocks nothing, so it is no finding.
 func TestWorkingShareAndStreamsGroupsAreHealthy(t *testing.T) {
 	t.Parallel()
-	n := kafkatest.Start(t, kafkatest.Topic("jobs", 1), kafkatest.Config(shareFactorKey, "1"),
+	n := testnode.Start(t, kafkatest.Topic("jobs", 1), kafkatest.Config(shareFactorKey, "1"),
 		kafkatest.Config("share.coordinator.state.topic.min.isr", "2"), kafkatest.Config("share.coordinator.state.topic.num.partitions", "1"))
 	p := connect(t, nil, n.Addr())
 	before := lines(p.expect(OK))

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/adminconn"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -16,13 +17,13 @@ func TestTwoQuorumsWithOneClusterID(t *testing.T) {
 	t.Parallel()
 	original := t.TempDir()
 	copied := t.TempDir()
-	a := kafkatest.Start(t, kafkatest.Dir(original))
+	a := testnode.Start(t, kafkatest.Dir(original))
 	must(t, a.Stop())
 	must(t, os.CopyFS(copied, os.DirFS(original)))
 	must(t, a.Restart())
 	must(t, a.Stop())
 	must(t, a.Restart())
-	b := kafkatest.Start(t, kafkatest.Dir(copied))
+	b := testnode.Start(t, kafkatest.Dir(copied))
 	r := connect(t, nil, a.Addr(), b.Addr()).expect(Critical, "separate metadata quorums", a.Addr(), b.Addr(), "recover-quorum#two-quorums-with-one-cluster-id", "barnabas storage rejoin, because giving up the metadata is not enough")
 	if last := r.Checks[len(r.Checks)-1]; last != "quorum" {
 		t.Errorf("the check %s gave advice from the metadata of one quorum:\n%s", last, lines(r))

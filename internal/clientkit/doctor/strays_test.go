@@ -5,17 +5,18 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/clientkit/balance"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 func TestStraysAreListed(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	n := kafkatest.Start(t, kafkatest.Dir(dir), kafkatest.Config(adminListenerKey, "127.0.0.1:0"))
+	n := testnode.Start(t, kafkatest.Dir(dir), kafkatest.Config(adminListenerKey, "127.0.0.1:0"))
 	must(t, n.Stop())
 	for name, size := range map[string]int{"gone-3": 700, "old-0.1-stray": 100, "old-0.2-stray": 50, "empty-0.1-stray": 0, "__cluster_metadata-0.1-stray": 9} {
 		must(t, os.Mkdir(filepath.Join(dir, name), 0o700))
@@ -23,7 +24,7 @@ func TestStraysAreListed(t *testing.T) {
 	}
 	address := n.Addr()
 	must(t, n.Restart())
-	e := &exam{Options: Options{Timeout: time.Minute}, nodes: map[int32]*node{1: {host: "127.0.0.1", settings: balance.Settings{adminListenerKey: {Value: n.AdminAddr()}}}}}
+	e := &exam{Options: Options{Timeout: testwait.Limit}, nodes: map[int32]*node{1: {host: "127.0.0.1", settings: balance.Settings{adminListenerKey: {Value: n.AdminAddr()}}}}}
 	e.state = &balance.State{ClusterID: Run(t.Context(), connect(t, nil, address).conn, Options{}).ClusterID}
 	e.checkMetrics(t.Context())
 	expectFindings(t, e, "warning : Node 1: Partitions with a stray directory, which is not served and can be the only copy of its records: 2. "+

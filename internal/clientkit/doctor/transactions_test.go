@@ -8,12 +8,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 func TestARecentTransactionThatThePrincipalCannotSeeIsNotReported(t *testing.T) {
 	t.Parallel()
-	n := kafkatest.Start(t, kafkatest.Topic("t", 1), kafkatest.Config("allow.everyone.if.no.acl.found", "true"),
+	n := testnode.Start(t, kafkatest.Topic("t", 1), kafkatest.Config("allow.everyone.if.no.acl.found", "true"),
 		kafkatest.Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"))
 	p := connect(t, nil, n.Addr())
 	producer, err := kgo.NewClient(kgo.SeedBrokers(n.Addr()), kgo.TransactionalID("current"), kgo.TransactionTimeout(10*time.Minute))

@@ -8,12 +8,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 func TestOffsetsAreCommittedWhole(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t, kafkatest.Topic("orders", 2), kafkatest.Topic("bills", 1)).Addr()
+	addr := testnode.Start(t, kafkatest.Topic("orders", 2), kafkatest.Topic("bills", 1)).Addr()
 	m, first := alone(t, config(addr))
 	want := client.Offsets{
 		orders:                          client.At(0),
@@ -39,7 +41,7 @@ func TestAFatalErrorOfAnyPartitionFailsTheCommit(t *testing.T) {
 // ILLEGAL_GENERATION leaves the member its id, so only the generation tells the memberships apart.
 func TestAGenerationFromBeforeALossIsNotToldToRetry(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t, kafkatest.Topic("orders", 1)).Addr()
+	addr := testnode.Start(t, kafkatest.Topic("orders", 1)).Addr()
 	m, first := alone(t, config(addr))
 	// A second join in the member's name starts a generation that the member does not know.
 	joined, err := m.sendJoin(t.Context(), m.joinRequest(first.Generation.MemberID, "test", []Protocol{{Name: "p", Metadata: []byte("other")}}))
@@ -47,9 +49,9 @@ func TestAGenerationFromBeforeALossIsNotToldToRetry(t *testing.T) {
 	if joined.Generation == first.Generation.GenerationID {
 		t.Fatal("no generation has begun")
 	}
-	event := <-m.Events()
+	event := testwait.Receive(t, "an event of the member", m.Events())
 	if _, ok := event.(Rebalance); ok { // a heartbeat came during the join
-		event = <-m.Events()
+		event = testwait.Receive(t, "an event of the member", m.Events())
 	}
 	wantError(t, event.(Lost).Err, kerr.IllegalGeneration)
 	wantError(t, m.Commit(t.Context(), first.Generation, at(1)), client.ErrCommitFailed)

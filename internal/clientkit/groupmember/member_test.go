@@ -16,6 +16,8 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/retry"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -62,17 +64,12 @@ func wantError(t *testing.T, err, want error) {
 
 func next[E Event](t *testing.T, m *Member) (e E) {
 	t.Helper()
-	select {
-	case got := <-m.Events():
-		e, ok := got.(E)
-		if !ok {
-			t.Fatalf("got %T %+v, want %T", got, got, e)
-		}
-		return e
-	case <-time.After(40 * time.Second):
-		t.Fatalf("no %T", e)
-		return e
+	got := testwait.Receive(t, fmt.Sprintf("%T", e), m.Events())
+	e, ok := got.(E)
+	if !ok {
+		t.Fatalf("got %T %+v, want %T", got, got, e)
 	}
+	return e
 }
 
 func join(t *testing.T, m *Member, metadata string) {
@@ -115,7 +112,7 @@ func at(offset int64) client.Offsets { return client.Offsets{orders: client.At(o
 
 func TestOwnerCommitsBeforeItJoinsAndLeavingRebalances(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t, kafkatest.Topic("orders", 1)).Addr()
+	addr := testnode.Start(t, kafkatest.Topic("orders", 1)).Addr()
 	a, first := alone(t, config(addr))
 	b := start(t, config(addr))
 	join(t, b, "b")
@@ -137,7 +134,7 @@ func TestOwnerCommitsBeforeItJoinsAndLeavingRebalances(t *testing.T) {
 
 func TestRejoinDuringAJoinIsNotForgotten(t *testing.T) {
 	t.Parallel()
-	c := config(kafkatest.Start(t).Addr())
+	c := config(testnode.Start(t).Addr())
 	var m *Member
 	c.Assign = func(ctx context.Context, g Group) (map[string][]byte, error) {
 		if g.GenerationID == 1 {
@@ -154,7 +151,7 @@ func TestRejoinDuringAJoinIsNotForgotten(t *testing.T) {
 
 func TestGenerationFencesTransactionalCommits(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t, kafkatest.Topic("orders", 1)).Addr()
+	addr := testnode.Start(t, kafkatest.Topic("orders", 1)).Addr()
 	m, first := alone(t, config(addr))
 	p, err := client.NewProducer(client.Properties{"bootstrap.servers": addr, "transactional.id": "tx"})
 	check(t, err)
@@ -174,7 +171,7 @@ func TestGenerationFencesTransactionalCommits(t *testing.T) {
 
 func TestStaticMemberKeepsItsAssignmentAndFencesItsPredecessor(t *testing.T) {
 	t.Parallel()
-	c := config(kafkatest.Start(t).Addr(), "group.instance.id", "one")
+	c := config(testnode.Start(t).Addr(), "group.instance.id", "one")
 	a, first := alone(t, c)
 	check(t, a.Close(t.Context(), LeaveIfDynamic))
 	c.Assign = func(context.Context, Group) (map[string][]byte, error) { return nil, errors.New("assigned again") }
@@ -191,7 +188,7 @@ func TestStaticMemberKeepsItsAssignmentAndFencesItsPredecessor(t *testing.T) {
 
 func TestMemberThatMissesARebalanceIsLostAndItsLateJoinIsDropped(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t, kafkatest.Topic("orders", 1)).Addr()
+	addr := testnode.Start(t, kafkatest.Topic("orders", 1)).Addr()
 	c := config(addr, "max.poll.interval.ms", "1500")
 	a, first := alone(t, c)
 	b := start(t, c)
@@ -208,7 +205,7 @@ func TestMemberThatMissesARebalanceIsLostAndItsLateJoinIsDropped(t *testing.T) {
 
 func TestSessionOutlastsASlowAssignmentAndExpiresWithoutACoordinator(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Config("group.min.session.timeout.ms", "100"))
+	node := testnode.Start(t, kafkatest.Config("group.min.session.timeout.ms", "100"))
 	c := config(node.Addr(), "session.timeout.ms", "2000")
 	c.Assign = func(ctx context.Context, g Group) (map[string][]byte, error) {
 		if g.GenerationID == 1 {
@@ -226,7 +223,7 @@ func TestSessionOutlastsASlowAssignmentAndExpiresWithoutACoordinator(t *testing.
 
 func TestMembersSurviveCoordinatorCrashes(t *testing.T) {
 	t.Parallel()
-	cluster := kafkatest.StartCluster(t, 3, kafkatest.Topic("orders", 1))
+	cluster := testnode.StartCluster(t, 3, kafkatest.Topic("orders", 1))
 	servers := strings.Join(cluster.Addrs(), ",")
 	a, first := alone(t, config(servers))
 
@@ -252,7 +249,7 @@ func TestMembersSurviveCoordinatorCrashes(t *testing.T) {
 		case event = <-b.Events():
 			m = b
 			name = "b"
-		case <-time.After(40 * time.Second):
+		case <-time.After(testwait.Limit):
 			t.Fatalf("no agreement: %v", got)
 		}
 		switch e := event.(type) {
@@ -268,7 +265,7 @@ func TestMembersSurviveCoordinatorCrashes(t *testing.T) {
 
 func TestFatalErrorsAreReportedByName(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t).Addr()
+	addr := testnode.Start(t).Addr()
 	alone(t, config(addr))
 	otherType := config(addr)
 	otherType.ProtocolType = "sr"
@@ -299,7 +296,7 @@ func TestInvalidPropertiesAreRefusedByName(t *testing.T) {
 
 func TestMemberLeavesACoordinatorThatNeverResponds(t *testing.T) {
 	t.Parallel()
-	cluster := kafkatest.StartCluster(t, 3, kafkatest.Topic("orders", 1))
+	cluster := testnode.StartCluster(t, 3, kafkatest.Topic("orders", 1))
 	var frozen atomic.Value
 	c := config(strings.Join(cluster.Addrs(), ","), "session.timeout.ms", "9000")
 	c.Engine = []kgo.Opt{kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"barnabas/client"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -11,7 +12,7 @@ import (
 // check to the coordinator.
 func TestAMemberWithoutAGenerationCommitsNothingThatTheCoordinatorWouldAccept(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t, kafkatest.Topic("orders", 1)).Addr()
+	addr := testnode.Start(t, kafkatest.Topic("orders", 1)).Addr()
 	owner, first := alone(t, config(addr))
 	check(t, owner.Commit(t.Context(), first.Generation, at(1)))
 	outside := start(t, config(addr))

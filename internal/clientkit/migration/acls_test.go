@@ -10,6 +10,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -74,7 +75,7 @@ func TestUnreadACLsAreUnknown(t *testing.T) {
 }
 
 func TestStoredACLsAreRead(t *testing.T) {
-	n := kafkatest.Start(t, kafkatest.Config("authorizer.class.name", config.StandardAuthorizer), kafkatest.Config("super.users", "User:ANONYMOUS"))
+	n := testnode.Start(t, kafkatest.Config("authorizer.class.name", config.StandardAuthorizer), kafkatest.Config("super.users", "User:ANONYMOUS"))
 	engine, err := kgo.NewClient(kgo.SeedBrokers(n.Addr()))
 	if err != nil {
 		t.Fatal(err)

@@ -4,16 +4,17 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
 	"barnabas/internal/adminconn"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/clientkit/balance"
 	"barnabas/internal/clientopt"
 	server "barnabas/internal/node"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -159,7 +160,7 @@ func runAgainst(t *testing.T, address string, files ...string) *Report {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	report, err := Run(t.Context(), conn, Options{Server: server.Rules{}, Files: files, Bootstrap: address, Timeout: time.Minute})
+	report, err := Run(t.Context(), conn, Options{Server: server.Rules{}, Files: files, Bootstrap: address, Timeout: testwait.Limit})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -167,7 +168,7 @@ func runAgainst(t *testing.T, address string, files ...string) *Report {
 }
 
 func TestBarnabasNode(t *testing.T) {
-	address := kafkatest.Start(t, kafkatest.Topic("orders", 1)).Addr()
+	address := testnode.Start(t, kafkatest.Topic("orders", 1)).Addr()
 	report := runAgainst(t, address, writeFile(t, baseFile))
 	expect(t, report)
 	if report.Status != OK || len(report.Nodes) != 1 || report.Nodes[0].Release != "Barnabas" {
@@ -181,7 +182,7 @@ func TestBarnabasNode(t *testing.T) {
 }
 
 func TestMissingPermissionsAreUnknown(t *testing.T) {
-	n := kafkatest.Start(t, kafkatest.Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+	n := testnode.Start(t, kafkatest.Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
 		kafkatest.Config("allow.everyone.if.no.acl.found", "true"), kafkatest.Topic("orders", 1))
 	engine, err := kgo.NewClient(kgo.SeedBrokers(n.Addr()))
 	if err != nil {

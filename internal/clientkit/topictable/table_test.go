@@ -13,7 +13,9 @@ import (
 	"go.uber.org/goleak"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/clientkit/topictable"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -39,9 +41,8 @@ func newFixture(t *testing.T, options ...kafkatest.Option) *fixture {
 	if len(options) == 0 {
 		options = append(options, kafkatest.Topic("t", 1, "cleanup.policy=compact"))
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	t.Cleanup(cancel)
-	f := &fixture{t: t, ctx: ctx, node: kafkatest.Start(t, options...), state: map[string]string{}}
+	ctx := testwait.Context(t)
+	f := &fixture{t: t, ctx: ctx, node: testnode.Start(t, options...), state: map[string]string{}}
 	var err error
 	f.admin, err = client.NewAdmin(client.Properties{"bootstrap.servers": f.node.Addr()})
 	f.check(err)
@@ -200,7 +201,7 @@ func TestAllRecordsAreDeleted(t *testing.T) {
 }
 
 func TestOpenWaitsForTheTopicAndDoesNotCreateIt(t *testing.T) {
-	f := newFixture(t, kafkatest.Topic("other", 1))
+	f := newFixture(t, kafkatest.Topic("other", 1), testnode.AutoCreateTopics())
 	short, cancel := context.WithTimeout(f.ctx, 300*time.Millisecond)
 	defer cancel()
 	if _, err := f.tryOpen(short); !errors.Is(err, context.DeadlineExceeded) {

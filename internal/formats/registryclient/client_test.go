@@ -15,7 +15,7 @@ import (
 	"barnabas/client"
 	"barnabas/internal/formats/schemas"
 	"barnabas/internal/services/registry/registrytest"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 )
 
 func open(t testing.TB, urls ...string) *Client {
@@ -37,7 +37,7 @@ func serve(t testing.TB, handler http.HandlerFunc) string {
 }
 
 func TestFailoverAndHeaders(t *testing.T) {
-	url, stop := registrytest.Start(t, kafkatest.Start(t).Addr())
+	url, stop := registrytest.Start(t, testnode.Start(t).Addr())
 	var failed atomic.Int32
 	c := open(t, serve(t, func(w http.ResponseWriter, _ *http.Request) {
 		failed.Add(1)

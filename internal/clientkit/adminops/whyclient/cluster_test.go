@@ -4,11 +4,12 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"barnabas/internal/adminconn"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -31,13 +32,13 @@ func TestAdminAddress(t *testing.T) {
 }
 
 func TestAnAddressThatLeadsToAnotherNodeIsRefused(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Config(adminListenerKey, "127.0.0.1:0"), kafkatest.Topic("t", 1))
+	node := testnode.Start(t, kafkatest.Config(adminListenerKey, "127.0.0.1:0"), kafkatest.Topic("t", 1))
 	engine, err := kgo.NewClient(kgo.SeedBrokers(node.Addr()))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer engine.Close()
-	c := New(t.Context(), &adminconn.Conn{Engine: engine, Timeout: time.Minute}, Access{})
+	c := New(t.Context(), &adminconn.Conn{Engine: engine, Timeout: testwait.Limit}, Access{})
 	if _, err := c.metadata(); err != nil {
 		t.Fatal(err)
 	}

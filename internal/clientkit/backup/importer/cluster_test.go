@@ -13,11 +13,12 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/adminconn"
-	"barnabas/internal/base/retry"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/clientkit/backup/inspect"
 	"barnabas/internal/clientkit/groupadmin"
 	"barnabas/internal/clientopt"
 	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -32,8 +33,7 @@ type target struct {
 var quiet = client.Logger(slog.New(slog.DiscardHandler))
 
 func connectTo(t testing.TB, addresses ...string) *target {
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	t.Cleanup(cancel)
+	ctx := testwait.Context(t)
 	c := &target{Cluster: &inspect.Cluster{}, t: t, ctx: ctx, bootstrap: strings.Join(addresses, ",")}
 	keepConn := clientopt.With(func(s *clientopt.Settings) {
 		s.OnAdminConn = func(conn *adminconn.Conn) { c.Conn = conn }
@@ -91,7 +91,7 @@ func (c *target) read(partition int32, end kafka.Offset) (offsets []kafka.Offset
 func TestImportSurvivesTheLossOfLeaders(t *testing.T) {
 	t.Parallel()
 	const partitions, rounds = 3, 60
-	cluster := kafkatest.StartCluster(t, 3)
+	cluster := testnode.StartCluster(t, 3)
 	c := connectTo(t, cluster.Addrs()...)
 	if ok, err := Supported(c.ctx, c.Cluster); !ok || err != nil {
 		t.Fatalf("supported: %t, %v", ok, err)
@@ -140,7 +140,7 @@ func (c *target) importSparse(i *Importer) {
 
 func TestGroupsAreSetWhileTheTopicIsHeldAndPassTheGaps(t *testing.T) {
 	t.Parallel()
-	c := connectTo(t, kafkatest.Start(t).Addr())
+	c := connectTo(t, testnode.Start(t).Addr())
 	c.importSparse(c.hold(1, 1, nil))
 	id := client.TopicPartition{Topic: "a"}
 	check(t, c.Admin.AlterConsumerGroupOffsets(c.ctx, "plain", client.Offsets{id: client.At(int64(sparseOffsets[1]))}))
@@ -171,16 +171,14 @@ func TestGroupsAreSetWhileTheTopicIsHeldAndPassTheGaps(t *testing.T) {
 
 func TestGapsAreUploadedAndReadFromTheStore(t *testing.T) {
 	t.Parallel()
-	c := connectTo(t, kafkatest.Start(t, kafkatest.Tiered(t.TempDir())).Addr())
+	c := connectTo(t, testnode.Start(t, kafkatest.Tiered(t.TempDir()), testnode.Retention()).Addr())
 	c.importSparse(c.hold(1, 1, map[string]string{"remote.storage.enable": "true", "local.retention.bytes": "0"}))
 	c.release()
 	id := client.TopicPartition{Topic: "a"}
 	offsetAt := func(timestamp int64) kafka.Offset {
 		return kafka.Offset(must(c.Admin.ListOffsets(c.ctx, client.TimestampOffset(time.UnixMilli(timestamp)), id))[id])
 	}
-	for offsetAt(kafka.TimestampEarliestLocal) < sparseEnd {
-		retry.Sleep(c.ctx, 10*time.Millisecond)
-	}
+	testwait.Until(t, "the deletion of the local segments", func() bool { return offsetAt(kafka.TimestampEarliestLocal) >= sparseEnd })
 	if got := c.read(0, sparseEnd); !slices.Equal(got, sparseOffsets) {
 		t.Errorf("got %v", got)
 	}

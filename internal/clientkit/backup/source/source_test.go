@@ -11,11 +11,13 @@ import (
 	"barnabas/client"
 	"barnabas/internal/adminconn"
 	"barnabas/internal/base/testrun"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/clientkit/backup/inspect"
 	"barnabas/internal/clientkit/backup/state"
 	"barnabas/internal/clientopt"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -74,7 +76,7 @@ func (s *site) ranges() (ranges []Range) {
 	for partition := range s.topic.Partitions {
 		queries = append(queries, Query{Partition: s.id(partition), Time: kafka.TimestampLatest})
 	}
-	for i, end := range must(s.Offsets(s.t.Context(), queries, time.Minute)) {
+	for i, end := range must(s.Offsets(s.t.Context(), queries, testwait.Limit)) {
 		check(s.t, end.Err)
 		ranges = append(ranges, Range{Partition: queries[i].Partition, LeaderEpoch: end.LeaderEpoch, Until: end.Offset})
 	}
@@ -103,7 +105,7 @@ func (s *site) fetch(ranges []Range, limit time.Duration) ([][]Piece, []error) {
 
 func TestALargeBacklogComesInPiecesAndStarvesNoPartition(t *testing.T) {
 	t.Parallel()
-	s := connect(t, kafkatest.Start(t, kafkatest.Topic("t", 2)).Addr())
+	s := connect(t, testnode.Start(t, kafkatest.Topic("t", 2)).Addr())
 	s.send(0, 20, 900_000)
 	s.send(1, 2, 10)
 	ranges := s.ranges()
@@ -111,7 +113,7 @@ func TestALargeBacklogComesInPiecesAndStarvesNoPartition(t *testing.T) {
 	if _, failures := s.fetch(ranges, 0); !errors.Is(failures[0], ErrBacklog) || failures[1] != nil {
 		t.Errorf("without time: %v", failures)
 	}
-	pieces, failures := s.fetch(ranges, time.Minute)
+	pieces, failures := s.fetch(ranges, testwait.Limit)
 	check(t, errors.Join(failures...))
 	if len(pieces[0]) < 3 {
 		t.Errorf("18 MB came in %d pieces", len(pieces[0]))
@@ -125,45 +127,45 @@ func TestALargeBacklogComesInPiecesAndStarvesNoPartition(t *testing.T) {
 func TestDeletionsAreChanges(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
-	s := connect(t, kafkatest.Start(t, kafkatest.Topic("t", 2)).Addr())
+	s := connect(t, testnode.Start(t, kafkatest.Topic("t", 2)).Addr())
 	s.send(0, 3, 10)
 	s.send(1, 3, 10)
 	ranges := s.ranges()
 	must(s.cluster.Admin.DeleteRecords(ctx, map[client.TopicPartition]int64{{Topic: "t"}: 2}))
-	if _, failures := s.fetch(ranges, time.Minute); !errors.Is(failures[0], ErrChanged) || failures[1] != nil {
+	if _, failures := s.fetch(ranges, testwait.Limit); !errors.Is(failures[0], ErrChanged) || failures[1] != nil {
 		t.Errorf("after DeleteRecords: %v", failures)
 	}
-	if start := must(s.Offsets(ctx, []Query{{Partition: s.id(0), Time: kafka.TimestampEarliest}}, time.Minute))[0]; start.Offset != 2 {
+	if start := must(s.Offsets(ctx, []Query{{Partition: s.id(0), Time: kafka.TimestampEarliest}}, testwait.Limit))[0]; start.Offset != 2 {
 		t.Errorf("the log start is %+v", start)
 	}
 	check(t, s.cluster.Admin.DeleteTopics(ctx, "t"))
 	check(t, s.cluster.Admin.CreateTopics(ctx, client.NewTopic{Name: "t", Partitions: 2}))
-	if _, failures := s.fetch(ranges, time.Minute); !errors.Is(failures[1], ErrChanged) {
+	if _, failures := s.fetch(ranges, testwait.Limit); !errors.Is(failures[1], ErrChanged) {
 		t.Errorf("after the topic was created again: %v", failures)
 	}
 }
 
 func TestARangeIsReadFromOneLeader(t *testing.T) {
 	t.Parallel()
-	cluster := kafkatest.StartCluster(t, 3, kafkatest.Topic("t", 3))
+	cluster := testnode.StartCluster(t, 3, kafkatest.Topic("t", 3))
 	s := connect(t, cluster.Addrs()...)
 	for partition := range s.topic.Partitions {
 		s.send(partition, 2, 10)
 	}
 	old := s.ranges()
 	check(t, cluster.Node(cluster.Leader("t", 0)).Stop())
-	if _, failures := s.fetch(old, time.Minute); !errors.Is(failures[0], ErrChanged) {
+	if _, failures := s.fetch(old, testwait.Limit); !errors.Is(failures[0], ErrChanged) {
 		t.Errorf("after the leader has stopped: %v", failures)
 	}
 	s.send(0, 1, 10)
 	ranges := s.ranges()
-	pieces, failures := s.fetch(ranges, time.Minute)
+	pieces, failures := s.fetch(ranges, testwait.Limit)
 	check(t, errors.Join(failures...))
 	if last := pieces[0][len(pieces[0])-1].Last; ranges[0].Until != 3 || last.LeaderEpoch <= old[0].LeaderEpoch {
 		t.Errorf("the range is %+v, and its last batch %+v", ranges[0], last)
 	}
 	query := EpochQuery{Partition: s.id(0), LeaderEpoch: ranges[0].LeaderEpoch, Epoch: old[0].LeaderEpoch}
-	if end := must(s.EpochEnds(t.Context(), []EpochQuery{query}, time.Minute))[0]; end != (EpochEnd{Epoch: old[0].LeaderEpoch, End: 2}) {
+	if end := must(s.EpochEnds(t.Context(), []EpochQuery{query}, testwait.Limit))[0]; end != (EpochEnd{Epoch: old[0].LeaderEpoch, End: 2}) {
 		t.Errorf("the old epoch ends at %+v", end)
 	}
 }
@@ -171,12 +173,13 @@ func TestARangeIsReadFromOneLeader(t *testing.T) {
 func TestAPartitionWithoutALeaderIsAwaitedOnce(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
-	cluster := kafkatest.StartCluster(t, 3)
+	cluster := testnode.StartCluster(t, 3)
 	s := connect(t, cluster.Addrs()...)
 	check(t, s.cluster.Admin.CreateTopics(ctx, client.NewTopic{Name: "t", Partitions: 1, ReplicationFactor: 1}))
-	for s.topic.Partitions == 0 {
+	testwait.Until(t, "the topic", func() bool {
 		s.topic = must(s.List(ctx)).Topics["t"]
-	}
+		return s.topic.Partitions > 0
+	})
 	s.ranges()
 	node := cluster.Node(cluster.Leader("t", 0))
 	check(t, node.Stop())
@@ -187,9 +190,13 @@ func TestAPartitionWithoutALeaderIsAwaitedOnce(t *testing.T) {
 		}
 	}
 	check(t, node.Restart())
-	for must(s.Offsets(ctx, queries, 0))[0].Err != nil {
-		must(s.List(ctx))
-	}
+	testwait.NoError(t, "the end offset", func() error {
+		err := must(s.Offsets(ctx, queries, 0))[0].Err
+		if err != nil {
+			must(s.List(ctx))
+		}
+		return err
+	})
 	if len(s.failing) > 0 {
 		t.Errorf("it would not be awaited again: %v", s.failing)
 	}
