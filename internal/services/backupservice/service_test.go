@@ -20,11 +20,13 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/clientkit/backup/journal"
 	"barnabas/internal/clientkit/backup/state"
 	"barnabas/internal/clientkit/backup/status"
 	"barnabas/internal/httpd"
 	"barnabas/internal/objectstore"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -42,26 +44,12 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// instance is a running service, and the writer of its log.
+// instance is a running service.
 type instance struct {
 	t    *testing.T
 	url  string
 	stop func() error
-
-	mu  sync.Mutex
-	log strings.Builder // guarded by mu
-}
-
-func (i *instance) Write(line []byte) (int, error) {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	return i.log.Write(line)
-}
-
-func (i *instance) logged() string {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	return i.log.String()
+	log  testwait.Log
 }
 
 // tryStart returns the error of a service that does not become ready.
@@ -76,7 +64,7 @@ func tryStart(t *testing.T, open objectstore.Opener, lines ...string) (*instance
 	ready := make(chan string, 1)
 	done := make(chan error, 1)
 	go func() {
-		log := slog.New(slog.NewTextHandler(i, &slog.HandlerOptions{Level: slog.LevelDebug}))
+		log := slog.New(slog.NewTextHandler(&i.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 		done <- Run(ctx, open, properties, httpd.Environment{Log: log, Ready: func(urls []string) { ready <- urls[0] }})
 	}()
 	select {
@@ -109,17 +97,20 @@ func (i *instance) get(path string) (code int, body string) {
 // await returns the first status for which done holds.
 func (i *instance) await(what string, done func(status.Report) bool) status.Report {
 	i.t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
-		var report status.Report
+	var report status.Report
+	err := testwait.Poll(i.t.Context(), func() error {
+		report = status.Report{}
 		_, body := i.get(status.Path)
 		check(i.t, json.Unmarshal([]byte(body), &report))
-		if done(report) {
-			return report
+		if !done(report) {
+			return fmt.Errorf("the status is %s", body)
 		}
-		if time.Now().After(deadline) {
-			i.t.Fatalf("timed out: %s\n%s\n%s", what, body, i.logged())
-		}
+		return nil
+	})
+	if err != nil {
+		i.t.Fatalf("waiting for %s: %v\n%s", what, err, i.log.String())
 	}
+	return report
 }
 
 // awaitProtection waits for a complete round that begins after the call.
@@ -156,7 +147,7 @@ func copied(t *testing.T, dir string) map[string]int {
 
 func TestTwoLinesProtectAllTopics(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("orders", 1), kafkatest.Topic("configs", 1, "cleanup.policy=compact"))
+	node := testnode.Start(t, kafkatest.Topic("orders", 1), kafkatest.Topic("configs", 1, "cleanup.policy=compact"))
 	produce(t, node, "configs", "connector-db", `{"properties":{"password":"hunter2"}}`)
 	dir := t.TempDir()
 	i := start(t, node, dir)
@@ -170,9 +161,7 @@ func TestTwoLinesProtectAllTopics(t *testing.T) {
 	if urgent || report.UnprotectedTopics > 0 || report.ClusterID == "" || report.Oldest.Number != 1 || report.Newest.Number == 0 {
 		t.Errorf("the status is %+v", report)
 	}
-	if !strings.Contains(i.logged(), "include.connect.configs") {
-		t.Errorf("the log does not say how to copy the configurations:\n%s", i.logged())
-	}
+	i.log.Await(t, "include.connect.configs") // how to copy the configurations
 	i.wantReadiness(http.StatusOK)
 	checkNamesOfMetrics(t, i)
 	if _, document := i.get("/openapi.json"); !strings.Contains(document, `"protectedUntil"`) {
@@ -207,7 +196,7 @@ func TestTopicsAreChosenByWholeNames(t *testing.T) {
 	for _, name := range []string{"orders", "orders2", "app.a", "app.tmp", "my-app.a"} {
 		topics = append(topics, kafkatest.Topic(name, 1))
 	}
-	node := kafkatest.Start(t, topics...)
+	node := testnode.Start(t, topics...)
 	produce(t, node, "orders2", "k", "v")
 	dir := t.TempDir()
 	report := start(t, node, dir, `topics=orders, app\..*, ordres`, "topics.exclude=.*tmp").awaitProtection()
@@ -221,7 +210,7 @@ func TestTopicsAreChosenByWholeNames(t *testing.T) {
 
 func TestAnOutageIsReportedAndOutlasted(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("orders", 1))
+	node := testnode.Start(t, kafkatest.Topic("orders", 1))
 	dir := t.TempDir()
 	i := start(t, node, dir, "client.default.api.timeout.ms=1000", "client.request.timeout.ms=1000")
 	i.awaitProtection()
@@ -233,18 +222,19 @@ func TestAnOutageIsReportedAndOutlasted(t *testing.T) {
 	check(t, node.Restart())
 	produce(t, node, "orders", "k", "v")
 	i.awaitProtection()
-	if got := copied(t, dir); got["orders"] != 1 || !strings.Contains(i.logged(), "will be repeated") {
-		t.Errorf("the backup has %v, and the log is\n%s", got, i.logged())
+	if got := copied(t, dir); got["orders"] != 1 {
+		t.Errorf("the backup has %v, and the log is\n%s", got, i.log.String())
 	}
+	i.log.Await(t, "will be repeated")
 }
 
 func TestTheBackupOfAnotherClusterEndsTheService(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	first := start(t, kafkatest.Start(t, kafkatest.Topic("orders", 1)), dir)
+	first := start(t, testnode.Start(t, kafkatest.Topic("orders", 1)), dir)
 	first.awaitProtection()
 	check(t, first.stop())
-	properties := map[string]string{"listeners": "http://127.0.0.1:0", "bootstrap.servers": kafkatest.Start(t).Addr(), "store": "file://" + dir}
+	properties := map[string]string{"listeners": "http://127.0.0.1:0", "bootstrap.servers": testnode.Start(t).Addr(), "store": "file://" + dir}
 	err := Run(t.Context(), nil, properties, httpd.Environment{Log: slog.New(slog.DiscardHandler), Ready: func([]string) {}})
 	if err == nil || !strings.Contains(err.Error(), "another cluster") {
 		t.Error(err)
@@ -272,15 +262,15 @@ func TestMistakesAreNamedWithoutSecrets(t *testing.T) {
 		brokers + " store=s3://bucket rsm.config.storage.aws.secret.access.key=hunter2": "must be set together",
 	} {
 		i, err := tryStart(t, nil, strings.Fields(lines)...)
-		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error()+i.logged(), "hunter2") {
-			t.Errorf("%s: %v, want %q\n%s", lines, err, want, i.logged())
+		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error()+i.log.String(), "hunter2") {
+			t.Errorf("%s: %v, want %q\n%s", lines, err, want, i.log.String())
 		}
 	}
 }
 
 func TestNoSecretReachesTheLogOrARoute(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("orders", 1))
+	node := testnode.Start(t, kafkatest.Topic("orders", 1))
 	dir := objectstore.Files(t.TempDir())
 	open := func(objectstore.Config) (objectstore.Archive, error) { return dir, nil }
 	i, err := tryStart(t, open, "bootstrap.servers="+node.Addr(), "store=s3://bucket/prod", "client.ssl.key.password=hunter2", "unknown.password=hunter2",
@@ -290,8 +280,8 @@ func TestNoSecretReachesTheLogOrARoute(t *testing.T) {
 		t.Errorf("the store is %s", report.Store)
 	}
 	for _, path := range []string{status.Path, "/metrics", "/readyz"} {
-		if _, body := i.get(path); strings.Contains(body+i.logged(), "hunter2") {
-			t.Errorf("%s: %s\n%s", path, body, i.logged())
+		if _, body := i.get(path); strings.Contains(body+i.log.String(), "hunter2") {
+			t.Errorf("%s: %s\n%s", path, body, i.log.String())
 		}
 	}
 }

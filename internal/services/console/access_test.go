@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/services/console/backend"
 	"barnabas/internal/services/console/consoletest"
 	"barnabas/internal/services/console/groups"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -60,7 +61,7 @@ func TestQuotasOfDefaultsAndNamesAreSetAndRemoved(t *testing.T) {
 
 func TestACreatedUserSignsInAndHasOnlyItsOwnRights(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
+	node := testnode.Start(t, kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
 		kafkatest.Config("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-512"), kafkatest.Config("barnabas.admin.listener", "127.0.0.1:0"),
 		kafkatest.Config("listener.name.plaintext.plain.sasl.jaas.config", jaas.PlainModule+` required username=admin password=p user_admin=p;`),
 		kafkatest.Config("authorizer.class.name", config.StandardAuthorizer), kafkatest.Config("super.users", "User:admin;User:ANONYMOUS"))

@@ -8,12 +8,12 @@ import (
 	"testing"
 
 	"barnabas/internal/clientkit/backup/status"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 )
 
 func TestTheBackupsStatusIsShownOnlyForItsCluster(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t).Addr()
+	addr := testnode.Start(t).Addr()
 	rigFor(t, addr, map[string]string{}).refuses(404, "--backup-url", "GET", "/api/backup", nil)
 	var served atomic.Pointer[status.Report]
 	service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {

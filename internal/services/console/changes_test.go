@@ -14,6 +14,7 @@ import (
 	"barnabas/internal/services/console/schemas"
 	"barnabas/internal/services/console/transactions"
 	"barnabas/internal/services/registry/registrytest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -140,7 +141,7 @@ func TestOnlyTheNamedHangingTransactionIsAborted(t *testing.T) {
 
 func TestSchemasKeepTheirTypeAndAreOnlySoftDeleted(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t).Addr()
+	addr := testnode.Start(t).Addr()
 	registry, _ := registrytest.Start(t, addr, "schema.compatibility.level=NONE")
 	r := rigFor(t, addr, map[string]string{"schema.registry.url": registry})
 	for _, schema := range []string{`{"type":"string"}`, `{"type":"boolean"}`} {

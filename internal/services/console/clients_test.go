@@ -1,19 +1,19 @@
 package console_test
 
 import (
-	"context"
 	"log/slog"
 	"testing"
-	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/services/console/backend"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 func TestARefusedRecordIsReportedWhateverAcksIsConfigured(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t, kafkatest.Topic("t", 1, "cleanup.policy=compact")).Addr()
+	addr := testnode.Start(t, kafkatest.Topic("t", 1, "cleanup.policy=compact")).Addr()
 	r := rigFor(t, addr, map[string]string{"client.acks": "0"})
 	r.refuses(400, "", "POST", "/api/topics/t/records", object{}) // it has no key
 }
@@ -34,8 +34,7 @@ func TestAScanThatRetentionOvertakesContinuesAtTheLogStart(t *testing.T) {
 	p := client.TopicPartition{Topic: "t"}
 	r.check(consumer.Assign(p))
 	r.check(consumer.Seek(p, 0))
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
+	ctx := testwait.Context(t)
 	for {
 		records, err := consumer.Poll(ctx)
 		r.check(err)

@@ -15,10 +15,12 @@ import (
 	"sync"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/httpd"
 	"barnabas/internal/security/credentials/jaas"
 	"barnabas/internal/services/console"
 	"barnabas/internal/services/console/consoletest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -60,8 +62,8 @@ func topicNames(c *consoletest.Console) string {
 func TestARequestActsOnlyOnTheClusterInItsPath(t *testing.T) {
 	t.Parallel()
 	c := consoletest.Start(t, pairs("clusters=test,prod,dead", "scans.max=1",
-		"cluster.test.bootstrap.servers="+kafkatest.Start(t, kafkatest.Topic("a", 1)).Addr(), "cluster.test.client.fetch.max.byts=1",
-		"cluster.prod.bootstrap.servers="+kafkatest.Start(t, kafkatest.Topic("b", 1)).Addr(), "cluster.prod.read.only=true",
+		"cluster.test.bootstrap.servers="+testnode.Start(t, kafkatest.Topic("a", 1)).Addr(), "cluster.test.client.fetch.max.byts=1",
+		"cluster.prod.bootstrap.servers="+testnode.Start(t, kafkatest.Topic("b", 1)).Addr(), "cluster.prod.read.only=true",
 		"cluster.prod.connect.url=http://"+silentAddress(t), "cluster.dead.bootstrap.servers="+silentAddress(t)))
 	test := inCluster(c, "test")
 	prod := inCluster(c, "prod")
@@ -114,15 +116,13 @@ func TestARequestActsOnlyOnTheClusterInItsPath(t *testing.T) {
 		}
 	}
 	for _, line := range []string{`"change requested" cluster=test .*url=/api/topics succeeded=true`, `level=WARN .*fetch.max.byts.* cluster=test`} {
-		if !regexp.MustCompile(line).MatchString(c.Log()) {
-			t.Errorf("the log lacks %s", line)
-		}
+		testwait.Until(t, "the log line "+line, func() bool { return regexp.MustCompile(line).MatchString(c.Log()) })
 	}
 }
 
 func TestEachClusterHasItsOwnSignIn(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t, kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
+	addr := testnode.Start(t, kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
 		kafkatest.Config("sasl.enabled.mechanisms", "PLAIN"),
 		kafkatest.Config("listener.name.plaintext.plain.sasl.jaas.config", jaas.PlainModule+` required username=root password=root user_root=root;`)).Addr()
 	secured := func(name string) []string {
@@ -235,7 +235,7 @@ func TestOpenPathsNeverOpenTheAPIOfAClusterWithSignIn(t *testing.T) {
 			t.Errorf("%s %s: status %d", method, path, status)
 		}
 	})
-	if log := c.Log(); !strings.Contains(log, "path=/kafka/metrics") || !strings.Contains(log, "path=/clusters/prod/*") || strings.Contains(log, "path=/*") {
+	if log := testwait.Contains(t, c.Log, "path=/kafka/metrics", "path=/clusters/prod/*"); strings.Contains(log, "path=/*") {
 		t.Errorf("exactly the entries that match nothing must get a warning:\n%s", log)
 	}
 }
@@ -246,12 +246,7 @@ func TestLikelySlipsInAConfigurationAreReported(t *testing.T) {
 	valid := pairs("clusters=test,prod", "public.url=http://localhost", "cluster.test.bootstrap.servers="+server, "cluster.prod.bootstrap.servers="+server,
 		"cluster.prod.authentication.method=OIDC", "cluster.prod.client.security.protocol=SASL_PLAINTEXT", "cluster.prod.oidc.issuer=http://"+silentAddress(t),
 		"cluster.prod.oidc.client.id=console", "cluster.prod.oidc.client.secret=${env:HIDDEN}", "Wrapped.HIDDEN~1=", "wrappedhidden==", "some.key=")
-	log := consoletest.Start(t, valid).Log()
-	for _, want := range []string{"same bootstrap server", "bootstrap_servers=" + server, "was not resolved", "some.key", "without a value"} {
-		if !strings.Contains(log, want) {
-			t.Errorf("the log lacks %q:\n%s", want, log)
-		}
-	}
+	log := testwait.Contains(t, consoletest.Start(t, valid).Log, "same bootstrap server", "bootstrap_servers="+server, "was not resolved", "some.key", "without a value")
 	if strings.Contains(strings.ToLower(log), "hidden") {
 		t.Errorf("the log has a secret:\n%s", log)
 	}

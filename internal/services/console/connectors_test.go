@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"barnabas/internal/services/console/connectors"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 )
 
 // workerWithSecrets starts a console and a worker that repeats its secrets in every text. Only the
@@ -47,7 +47,7 @@ func workerWithSecrets(t *testing.T, failing *atomic.Value) (r rig, config conne
 		_, _ = io.WriteString(w, body)
 	}))
 	t.Cleanup(worker.Close)
-	return rigFor(t, kafkatest.Start(t).Addr(), map[string]string{"connect.url": worker.URL}), config
+	return rigFor(t, testnode.Start(t).Addr(), map[string]string{"connect.url": worker.URL}), config
 }
 
 func TestNoTextOfAWorkerCarriesASecretToTheBrowser(t *testing.T) {
@@ -110,7 +110,7 @@ func TestAChangeThatMayHaveArrivedIsNotSentToAnotherWorker(t *testing.T) {
 		panic(http.ErrAbortHandler)
 	}))
 	t.Cleanup(worker.Close)
-	r := rigFor(t, kafkatest.Start(t).Addr(), map[string]string{"connect.url": worker.URL + "," + worker.URL})
+	r := rigFor(t, testnode.Start(t).Addr(), map[string]string{"connect.url": worker.URL + "," + worker.URL})
 	r.refuses(502, "did not respond", "POST", "/api/connectors/action?name=db", connectors.Action{Action: "restart"})
 	if n := requests.Load(); n != 1 {
 		t.Errorf("the request was sent %d times", n)
@@ -124,7 +124,7 @@ func TestListCountsStalledTasks(t *testing.T) {
 			`{"state":"RUNNING","trace":"stalled: 3 retries\nskipped: 1 record"},{"state":"RESTARTING","trace":"stalled: 3 restarts"}]}}}`)
 	}))
 	t.Cleanup(worker.Close)
-	r := rigFor(t, kafkatest.Start(t).Addr(), map[string]string{"connect.url": worker.URL})
+	r := rigFor(t, testnode.Start(t).Addr(), map[string]string{"connect.url": worker.URL})
 	var list connectors.List
 	r.Must("GET", "/api/connectors", nil, &list)
 	if list.StalledTasks != 2 || len(list.Rows) != 1 || list.Rows[0].Stalled != 2 || list.Rows[0].Running != 2 {

@@ -11,15 +11,16 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/httpd"
 	"barnabas/internal/security/credentials/jaas"
 	"barnabas/internal/services/console"
 	"barnabas/internal/services/console/consoletest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -52,7 +53,7 @@ func send(t *testing.T, c *consoletest.Console, method, path, body string, heade
 
 func TestDeepLinksServeTheApplicationAndForeignRequestsAreRefused(t *testing.T) {
 	t.Parallel()
-	c := consoletest.Start(t, map[string]string{"bootstrap.servers": kafkatest.Start(t).Addr(), "host.name": "console.test"})
+	c := consoletest.Start(t, map[string]string{"bootstrap.servers": testnode.Start(t).Addr(), "host.name": "console.test"})
 	response, index := send(t, c, "GET", "/groups/a%2Fb/members", "")
 	policy := response.Header.Get("Content-Security-Policy")
 	if !strings.HasPrefix(policy, "default-src 'none'") || strings.Contains(policy, "unsafe") {
@@ -102,7 +103,7 @@ func eachRoute(c *consoletest.Console, f func(method, path string)) {
 
 func TestReadOnlyModeRefusesEveryChange(t *testing.T) {
 	t.Parallel()
-	c := consoletest.Start(t, map[string]string{"bootstrap.servers": kafkatest.Start(t, kafkatest.Topic("t", 1)).Addr(), "read.only": "true"})
+	c := consoletest.Start(t, map[string]string{"bootstrap.servers": testnode.Start(t, kafkatest.Topic("t", 1)).Addr(), "read.only": "true"})
 	harmless := regexp.MustCompile(`^POST .*/(search|tail|records/t/t|encodings/describe|reset-preview|copy-preview|plan|validate|compatibility|check)$`)
 	refused := 0
 	eachRoute(c, func(method, path string) {
@@ -123,7 +124,7 @@ func TestReadOnlyModeRefusesEveryChange(t *testing.T) {
 // startSecured runs a console with sign-in, and a broker with the super user root.
 func startSecured(t *testing.T, settings ...string) *consoletest.Console {
 	t.Helper()
-	addr := kafkatest.Start(t, kafkatest.Topic("t", 1), kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
+	addr := testnode.Start(t, kafkatest.Topic("t", 1), kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
 		kafkatest.Config("sasl.enabled.mechanisms", "PLAIN"), kafkatest.Config("super.users", "User:root;User:ANONYMOUS"),
 		kafkatest.Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
 		kafkatest.Config("listener.name.plaintext.plain.sasl.jaas.config", jaas.PlainModule+` required username=root password=root user_root=root user_alice=alice;`)).Addr()
@@ -216,7 +217,7 @@ func TestSessionsEnd(t *testing.T) {
 
 func TestChangedPasswordEndsTheSession(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("t", 1), kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
+	node := testnode.Start(t, kafkatest.Topic("t", 1), kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
 		kafkatest.Config("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-512"),
 		kafkatest.Config("listener.name.plaintext.scram-sha-512.sasl.jaas.config", jaas.ScramModule+" required;"),
 		kafkatest.Config("listener.name.plaintext.plain.sasl.jaas.config", jaas.PlainModule+` required username=root password=root user_root=root;`))
@@ -239,7 +240,7 @@ func TestChangedPasswordEndsTheSession(t *testing.T) {
 	// This session makes no request after it has started a live tail.
 	silent := c.Browser()
 	silent.Must("POST", "/api/session", object{"user": "bob", "password": "old"}, nil)
-	silent.HTTP.Timeout = time.Minute
+	silent.HTTP.Timeout = testwait.Limit
 	tail, err := silent.HTTP.Post(c.URL+"/api/topics/t/tail", "application/json", strings.NewReader("{}"))
 	if err != nil {
 		t.Fatal(err)

@@ -13,9 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/config"
 	"barnabas/internal/services/console/access"
 	"barnabas/internal/services/console/copying"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -36,8 +38,9 @@ func (r rig) contents(topic string, partition int32) (all []*kgo.Record) {
 	ends, err := r.admin.ListOffsets(r.t.Context(), client.LatestOffset, p)
 	r.check(err)
 	c := r.engine(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {partition: kgo.NewOffset().AtStart()}}))
+	ctx := testwait.Context(r.t)
 	for int64(len(all)) < ends[p] {
-		fetches := c.PollFetches(r.t.Context())
+		fetches := c.PollFetches(ctx)
 		r.check(fetches.Err())
 		all = append(all, fetches.Records()...)
 	}
@@ -122,7 +125,7 @@ func TestACopyHasTheBytesAndTheOrderOfItsRecords(t *testing.T) {
 
 func TestACopyWritesNothingThatItsPreviewDidNotShow(t *testing.T) {
 	t.Parallel()
-	r := startRig(t, kafkatest.Topic("from", 1), kafkatest.Topic("to", 1), kafkatest.Topic("other", 1))
+	r := startRig(t, kafkatest.Topic("from", 1), kafkatest.Topic("to", 1), kafkatest.Topic("other", 1), testnode.AutoCreateTopics()) // the console must not create a missing topic
 	good := r.put(&kgo.Record{Topic: "from", Value: []byte("good")})
 	const path = "/api/topics/from/copy?to=to"
 	r.refuses(409, "not those of the preview", "POST", path, good)

@@ -17,6 +17,7 @@ import (
 	"barnabas/internal/services/console/consoletest"
 	"barnabas/internal/services/console/groups"
 	"barnabas/internal/services/console/transactions"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -29,7 +30,7 @@ type rig struct {
 }
 
 func startRig(t testing.TB, options ...kafkatest.Option) rig {
-	node := kafkatest.Start(t, append(options, kafkatest.Config("barnabas.admin.listener", "127.0.0.1:0"))...)
+	node := testnode.Start(t, append(options, kafkatest.Config("barnabas.admin.listener", "127.0.0.1:0"))...)
 	return rigFor(t, node.Addr(), map[string]string{})
 }
 
@@ -76,7 +77,7 @@ func (r rig) write(c *kgo.Client, topic string, n int, value []byte) {
 
 func TestGroupsOfBothProtocolsShowMembersLagAndRebalances(t *testing.T) {
 	t.Parallel()
-	r := startRig(t, kafkatest.Topic("t", 2, "retention.ms=-1"))
+	r := startRig(t, kafkatest.Topic("t", 2))
 	r.write(r.engine(), "t", 10, nil)
 	for _, protocol := range []string{"classic", "consumer"} {
 		id := "<b>/../" + protocol
@@ -119,7 +120,7 @@ func TestGroupsOfBothProtocolsShowMembersLagAndRebalances(t *testing.T) {
 
 func TestAResetAppliesItsPreviewAndThePreviewChangesNothing(t *testing.T) {
 	t.Parallel()
-	r := startRig(t, kafkatest.Topic("t", 2, "retention.ms=-1"))
+	r := startRig(t, kafkatest.Topic("t", 2), testnode.AutoCreateTopics()) // the console must not create a missing topic
 	r.write(r.engine(), "t", 10, nil)
 	first := client.TopicPartition{Topic: "t"}
 	_, err := r.admin.DeleteRecords(t.Context(), map[client.TopicPartition]int64{first: 2})
@@ -174,7 +175,7 @@ func commitManyGroups(r rig, n, partitions int) {
 
 func TestGroupsAreSortedAndPagedOnTheServer(t *testing.T) {
 	t.Parallel()
-	r := startRig(t, kafkatest.Topic("t", 1, "retention.ms=-1"))
+	r := startRig(t, kafkatest.Topic("t", 1))
 	r.write(r.engine(), "t", 20, nil)
 	commitManyGroups(r, 12, 1)
 	var list groups.List
@@ -189,7 +190,7 @@ func TestGroupsAreSortedAndPagedOnTheServer(t *testing.T) {
 
 func TestOpenAndHangingTransactionsAreFoundAndAborted(t *testing.T) {
 	t.Parallel()
-	r := startRig(t, kafkatest.Topic("t", 1, "retention.ms=-1"), kafkatest.Config("transaction.partition.verification.enable", "false"))
+	r := startRig(t, kafkatest.Topic("t", 1), kafkatest.Config("transaction.partition.verification.enable", "false"))
 	lastStable := func() int64 {
 		offsets, err := r.admin.ListOffsets(t.Context(), client.LatestOffset.ReadCommitted(), client.TopicPartition{Topic: "t"})
 		r.check(err)
@@ -250,7 +251,7 @@ func (r rig) writeHangingRecord(topic string, producerID int64) {
 // BenchmarkThousandGroups measures pages that are not cached, with 1,000 groups of 12 partitions,
 // each with a member, on three nodes.
 func BenchmarkThousandGroups(b *testing.B) {
-	cluster := kafkatest.StartCluster(b, 3, kafkatest.Topic("t", 12), kafkatest.Config("offsets.topic.num.partitions", "50"))
+	cluster := testnode.StartCluster(b, 3, kafkatest.Topic("t", 12), kafkatest.Config("offsets.topic.num.partitions", "50"))
 	r := rigFor(b, strings.Join(cluster.Addrs(), ","), map[string]string{})
 	commitManyGroups(r, 1000, 12)
 	engine := r.engine()

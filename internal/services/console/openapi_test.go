@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"barnabas/internal/services/console/consoletest"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 )
 
 // A package that reads a query parameter must declare it for a route.
@@ -42,7 +42,7 @@ func TestQueryParametersAreDeclared(t *testing.T) {
 
 func TestOpenAPIRequiresTheGroupWhereARouteDoes(t *testing.T) {
 	t.Parallel()
-	c := consoletest.Start(t, map[string]string{"bootstrap.servers": kafkatest.Start(t).Addr()})
+	c := consoletest.Start(t, map[string]string{"bootstrap.servers": testnode.Start(t).Addr()})
 	type parameter struct {
 		Name, In string
 		Required bool

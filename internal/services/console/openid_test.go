@@ -15,10 +15,12 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/security/credentials/jaas"
 	"barnabas/internal/security/openidtest"
 	"barnabas/internal/services/console/access"
 	"barnabas/internal/services/console/consoletest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -35,7 +37,7 @@ type company struct {
 
 func startCompany(t *testing.T, provider *openidtest.Provider, settings ...string) *company {
 	t.Helper()
-	node := kafkatest.Start(t, kafkatest.Topic("t", 1), kafkatest.Topic("payroll", 1),
+	node := testnode.Start(t, kafkatest.Topic("t", 1), kafkatest.Topic("payroll", 1),
 		kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
 		kafkatest.Config("sasl.enabled.mechanisms", "PLAIN,OAUTHBEARER"), kafkatest.Config("sasl.mechanism.inter.broker.protocol", "PLAIN"),
 		kafkatest.Config("listener.name.plaintext.plain.sasl.jaas.config", jaas.PlainModule+` required username=root password=root user_root=root;`),
@@ -141,9 +143,7 @@ func TestKafkasACLsDecideForUsersOfAProvider(t *testing.T) {
 			t.Errorf("%s as alice: %s", request, alice.Body)
 		}
 	}
-	if !strings.Contains(alice.Log(), `"change requested" cluster=prod user=alice subject=id-alice`) {
-		t.Error("the log does not name the user of a change")
-	}
+	testwait.Contains(t, alice.Log, `"change requested" cluster=prod user=alice subject=id-alice`)
 	if status := root.At(c.browser("other").URL).Do("GET", "/api/topics", nil, nil); status != 401 {
 		t.Errorf("the other cluster after signing in to prod: status %d", status)
 	}
@@ -225,7 +225,7 @@ func TestTheConsoleStartsWhileItsProviderIsDownOrNotTrusted(t *testing.T) {
 			t.Errorf("%s: %s", cluster, browser.Body)
 		}
 	}
-	c.proxied.Until("two warnings", func() bool { return strings.Count(c.proxied.Log(), "nobody can sign in") == 2 })
+	testwait.Equal(t, "the warnings", 2, func() int { return strings.Count(c.proxied.Log(), "nobody can sign in") })
 	provider.Change(func(b *openidtest.Behavior) { b.Down = false })
 	c.signIn("alice")
 }
@@ -241,7 +241,7 @@ func testASessionOutlivesItsTokensUntilARefreshIsRefused(t *testing.T, d openidt
 	c := startCompany(t, provider, "cluster.prod.oidc.scopes="+strings.Join(d.UserScopes, ","))
 	root := c.signIn("root")
 	firstExpiry := time.Now().Add(5 * time.Second) // with the clock skew that the broker allows
-	root.HTTP.Timeout = time.Minute
+	root.HTTP.Timeout = testwait.Limit
 	tail, err := root.HTTP.Post(root.URL+"/api/topics/t/tail", "application/json", strings.NewReader("{}"))
 	if err != nil {
 		t.Fatal(err)
@@ -262,9 +262,10 @@ func testASessionOutlivesItsTokensUntilARefreshIsRefused(t *testing.T, d openidt
 	if rest, err := io.ReadAll(tail.Body); err != nil || !strings.Contains(string(rest), `"end":"error"`) {
 		t.Errorf("a live tail after a refused refresh: %.200s, %v", rest, err)
 	}
-	if status := root.Do("GET", "/api/topics", nil, nil); status != 401 || !strings.Contains(root.Log(), "refused to refresh") {
+	if status := root.Do("GET", "/api/topics", nil, nil); status != 401 {
 		t.Errorf("after a refused refresh: status %d: %s", status, root.Body)
 	}
+	testwait.Contains(t, root.Log, "refused to refresh")
 }
 
 func TestATokenGoesOnlyToItsRecipients(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/services/console/consoletest"
 )
 
@@ -83,9 +84,7 @@ func TestTheConsoleWorksBelowAPathPrefix(t *testing.T) {
 					t.Errorf("Origin %s: status %d, want %d: %s", origin, response.StatusCode, want, body)
 				}
 			}
-			if !strings.Contains(c.Log(), "forwarded_for=127.0.0.1 method=POST url=/api/topics") {
-				t.Errorf("the log lacks the change:\n%s", c.Log())
-			}
+			testwait.Contains(t, c.Log, "forwarded_for=127.0.0.1 method=POST url=/api/topics")
 			if c.Do("GET", "/api/topics/a%2Fb", nil, nil) != 404 || !strings.Contains(string(c.Body), "a/b") {
 				t.Errorf("an escaped slash: %s", c.Body)
 			}
@@ -149,9 +148,7 @@ func TestThePublicURLNamesTheHostAndTheOrigin(t *testing.T) {
 			t.Errorf("%+v: status %d: %s", test, response.StatusCode, body)
 		}
 	}
-	if !strings.Contains(c.Log(), "has no authentication") {
-		t.Errorf("a loopback listener behind a proxy gets no warning:\n%s", c.Log())
-	}
+	testwait.Contains(t, c.Log, "has no authentication") // a loopback listener behind a proxy gets a warning
 	if _, body := send(t, c, "GET", "/kafkaapi/session", ""); !strings.HasPrefix(body, "<!doctype") {
 		t.Errorf("a path that only starts like the prefix: %s", body)
 	}

@@ -9,12 +9,12 @@ import (
 	"barnabas/client"
 	"barnabas/internal/clientkit/balance"
 	"barnabas/internal/services/console/reassignments"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 )
 
 func TestTheConsoleKeepsTheCopiesThatMinInSyncReplicasNeeds(t *testing.T) {
 	t.Parallel()
-	cluster := kafkatest.StartCluster(t, 5)
+	cluster := testnode.StartCluster(t, 5)
 	r := rigFor(t, cluster.Node(1).Addr(), map[string]string{})
 	engine := r.engine()
 	_, err := engine.Request(t.Context(), &kmsg.CreateTopicsRequest{TimeoutMillis: 60_000, Topics: []kmsg.CreateTopicsRequestTopic{{

@@ -9,14 +9,14 @@ import (
 	"barnabas/client"
 	"barnabas/internal/adminconn"
 	"barnabas/internal/services/console/reassignments"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 )
 
 func TestAThrottledMoveShowsProgressAndIsCancelledWithItsThrottle(t *testing.T) {
 	t.Parallel()
-	cluster := kafkatest.StartCluster(t, 3)
+	cluster := testnode.StartCluster(t, 3)
 	r := rigFor(t, strings.Join(cluster.Addrs(), ","), map[string]string{})
-	r.check(r.admin.CreateTopics(t.Context(), client.NewTopic{Name: "t", Partitions: 1, ReplicationFactor: 1, Configs: map[string]string{"retention.ms": "-1"}}))
+	r.check(r.admin.CreateTopics(t.Context(), client.NewTopic{Name: "t", Partitions: 1, ReplicationFactor: 1}))
 	value := make([]byte, 500_000)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(value)
 	engine := r.engine()

@@ -9,12 +9,12 @@ import (
 
 	"barnabas/internal/services/console/schemas"
 	"barnabas/internal/services/registry/registrytest"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 )
 
 func TestTheDefaultLevelKeepsASubjectsOtherSettings(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t).Addr()
+	addr := testnode.Start(t).Addr()
 	url, _ := registrytest.Start(t, addr)
 	r := rigFor(t, addr, map[string]string{"schema.registry.url": url})
 	registry := r.At(url)
@@ -41,7 +41,7 @@ func TestTheDefaultLevelKeepsASubjectsOtherSettings(t *testing.T) {
 
 func TestARegistryThatCannotRemoveOnlyTheLevelKeepsEverything(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t).Addr()
+	addr := testnode.Start(t).Addr()
 	for _, statusOfPut := range []int{200, 422} {
 		registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			switch r.Method + " " + r.URL.Path {

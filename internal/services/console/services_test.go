@@ -14,12 +14,12 @@ import (
 	"barnabas/internal/services/console/connectors"
 	"barnabas/internal/services/console/schemas"
 	"barnabas/internal/services/registry/registrytest"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 )
 
 func TestSchemasAreCheckedRegisteredComparedAndDeleted(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t).Addr()
+	addr := testnode.Start(t).Addr()
 	registry, _ := registrytest.Start(t, addr)
 	r := rigFor(t, addr, map[string]string{"schema.registry.url": registry})
 	record := func(fields string) schemas.Definition {
@@ -104,7 +104,7 @@ func revealingWorker(t *testing.T, saved chan<- connectors.Config) string {
 func TestSecretsOfAWorkerThatRevealsThemAreMaskedAndKept(t *testing.T) {
 	t.Parallel()
 	saved := make(chan connectors.Config, 1)
-	r := rigFor(t, kafkatest.Start(t).Addr(), map[string]string{"connect.url": revealingWorker(t, saved)})
+	r := rigFor(t, testnode.Start(t).Addr(), map[string]string{"connect.url": revealingWorker(t, saved)})
 	expect := func(part string) {
 		t.Helper()
 		if body := string(r.Body); strings.Contains(body, "s3cret") || !strings.Contains(body, part) {

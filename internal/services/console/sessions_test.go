@@ -15,13 +15,14 @@ import (
 
 	"barnabas/internal/httpd"
 	"barnabas/internal/security/credentials/jaas"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 // startSessions returns the sessions of a broker whose only user is root.
 func startSessions(t *testing.T) *sessions {
 	t.Helper()
-	node := kafkatest.Start(t, kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
+	node := testnode.Start(t, kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
 		kafkatest.Config("sasl.enabled.mechanisms", "PLAIN"),
 		kafkatest.Config("listener.name.plaintext.plain.sasl.jaas.config", jaas.PlainModule+` required username=root password=root user_root=root;`))
 	c, err := readConfig(map[string]string{"bootstrap.servers": node.Addr(), "client.security.protocol": "SASL_PLAINTEXT", "client.sasl.mechanism": "PLAIN"},
@@ -81,7 +82,7 @@ func TestChangesAreLoggedWithTheBasicUser(t *testing.T) {
 	if err := os.WriteFile(users, []byte("dora: secret,admin\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	properties := map[string]string{"bootstrap.servers": kafkatest.Start(t).Addr(), "listeners": "http://127.0.0.1:0",
+	properties := map[string]string{"bootstrap.servers": testnode.Start(t).Addr(), "listeners": "http://127.0.0.1:0",
 		"authentication.method": "BASIC", "authentication.users.file": users}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()

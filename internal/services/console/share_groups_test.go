@@ -10,6 +10,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/services/console/groups"
 	"barnabas/kafkatest"
 )
@@ -61,7 +62,7 @@ func (r rig) startShareConsumer(group, topic string) (polled <-chan *client.Shar
 
 func TestAShareGroupShowsTheRecordThatComesBackAndIsReset(t *testing.T) {
 	t.Parallel()
-	r := startRig(t, kafkatest.Topic("t", 1, "retention.ms=-1"), kafkatest.Config("share.coordinator.state.topic.num.partitions", "1"),
+	r := startRig(t, kafkatest.Topic("t", 1), kafkatest.Config("share.coordinator.state.topic.num.partitions", "1"),
 		kafkatest.Config("group.share.heartbeat.interval.ms", "50"), kafkatest.Config("group.share.min.heartbeat.interval.ms", "50"),
 		kafkatest.Config("group.share.assignment.interval.ms", "0"))
 	const id = "<b>/../workers"
@@ -71,8 +72,8 @@ func TestAShareGroupShowsTheRecordThatComesBackAndIsReset(t *testing.T) {
 	polled, stop := r.startShareConsumer(id, "t")
 	r.awaitGroup(query, "a start at the log end", func(g groups.Group) bool { return g.Lag != nil })
 	r.write(engine, "t", 1, nil)
-	r.check((<-polled).Release())
-	<-polled
+	r.check(testwait.Receive(t, "a record", polled).Release())
+	testwait.Receive(t, "the second delivery", polled)
 
 	g := r.awaitGroup(query, "the lag", func(g groups.Group) bool { return ptr.Value(g.Lag) == 1 })
 	p := g.Partitions[0]

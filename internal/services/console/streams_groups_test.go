@@ -45,7 +45,7 @@ func TestAStreamsGroupShowsItsMissingTopicsTasksAndLag(t *testing.T) {
 		t.Errorf("%s", r.Body)
 	}
 
-	r.check(r.admin.CreateTopics(t.Context(), client.NewTopic{Name: "input", Partitions: 2, Configs: map[string]string{"retention.ms": "-1"}}))
+	r.check(r.admin.CreateTopics(t.Context(), client.NewTopic{Name: "input", Partitions: 2}))
 	r.write(engine, "input", 10, nil)
 	r.awaitGroup(query, "the tasks", func(g groups.Group) bool {
 		heartbeat()

@@ -11,6 +11,7 @@ import (
 
 	"barnabas/internal/security/credentials/jaas"
 	"barnabas/internal/services/console/consoletest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -22,7 +23,7 @@ func TestSignInWithAnAccessToken(t *testing.T) {
 		_, _ = fmt.Fprintf(w, `{"keys":[{"kty":"OKP","crv":"Ed25519","x":%q}]}`, encode(key.Public().(ed25519.PublicKey)))
 	}))
 	t.Cleanup(keys.Close)
-	node := kafkatest.Start(t,
+	node := testnode.Start(t,
 		kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
 		kafkatest.Config("sasl.enabled.mechanisms", "PLAIN,OAUTHBEARER"), kafkatest.Config("sasl.mechanism.inter.broker.protocol", "PLAIN"),
 		kafkatest.Config("listener.name.plaintext.plain.sasl.jaas.config", jaas.PlainModule+` required username=root password=root user_root=root;`),

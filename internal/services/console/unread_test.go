@@ -12,7 +12,7 @@ import (
 
 func TestMarkersAndAbortedRecordsAreNotUnreadRecords(t *testing.T) {
 	t.Parallel()
-	r := startRig(t, kafkatest.Topic("t", 1, "retention.ms=-1"))
+	r := startRig(t, kafkatest.Topic("t", 1))
 	producer := r.engine(kgo.TransactionalID("p"))
 	for _, end := range []kgo.TransactionEndTry{kgo.TryCommit, kgo.TryAbort} {
 		r.check(producer.BeginTransaction())

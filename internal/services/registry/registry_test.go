@@ -14,12 +14,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/registry"
 	"barnabas/internal/services/registry/registrytest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -73,7 +74,7 @@ func TestScripts(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			addr := kafkatest.Start(t).Addr()
+			addr := testnode.Start(t).Addr()
 			url, stop, log := startLogged(t, addr)
 			names := map[string]string{}
 			for n, line := range strings.Split(string(script), "\n") {
@@ -88,7 +89,7 @@ func TestScripts(t *testing.T) {
 					produce(t, addr, words[1], expand(strings.Join(words[2:], " ")))
 				case words[0] == "log":
 					if !log.has(t, strings.Fields(want)) {
-						t.Errorf("%s:%d: %s\ngot %s", file, n+1, line, log.text())
+						t.Errorf("%s:%d: %s\ngot %s", file, n+1, line, log.String())
 					}
 				case words[0] == "await":
 					awaitTombstone(t, addr, words[1])
@@ -140,8 +141,7 @@ func topicRecords(t *testing.T, addr string, n int) (lines []string) {
 		t.Fatal(err)
 	}
 	defer func() { _ = c.Close() }()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
+	ctx := testwait.Context(t)
 	for err = c.Assign(client.TopicPartition{Topic: "_schemas"}); err == nil && len(lines) < n; {
 		var records client.Records
 		records, err = c.Poll(ctx)
@@ -157,7 +157,7 @@ func topicRecords(t *testing.T, addr string, n int) (lines []string) {
 
 func TestRecordsHaveConfluentsFormat(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t).Addr()
+	addr := testnode.Start(t).Addr()
 	url, _ := registrytest.Start(t, addr)
 	call(url, "POST", "/subjects/s/versions", `{"schema":"\"int\""}`)
 	call(url, "PUT", "/config", `{"compatibility":"full"}`)
@@ -179,7 +179,7 @@ func TestRecordsHaveConfluentsFormat(t *testing.T) {
 
 func TestInstancesNeverGiveOneIDToTwoSchemas(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t).Addr()
+	addr := testnode.Start(t).Addr()
 	var urls []string
 	for range 3 {
 		url, _ := registrytest.Start(t, addr, "kafkastore.timeout.ms=120000")
@@ -219,7 +219,7 @@ func TestInstancesNeverGiveOneIDToTwoSchemas(t *testing.T) {
 // A writer that was killed leaves an open transaction, here one that would last for 15 minutes.
 func TestAnAbandonedWriteDelaysNoStartAndKeepsItsID(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t, kafkatest.Topic("_schemas", 1, "cleanup.policy=compact")).Addr()
+	addr := testnode.Start(t, kafkatest.Topic("_schemas", 1, "cleanup.policy=compact")).Addr()
 	p, err := client.NewProducer(client.Properties{"bootstrap.servers": addr, "transactional.id": "schema-registry-_schemas", "transaction.timeout.ms": "900000"})
 	if err != nil {
 		t.Fatal(err)
@@ -242,7 +242,7 @@ func TestAnAbandonedWriteDelaysNoStartAndKeepsItsID(t *testing.T) {
 
 func TestAnUnsuitableTopicOrSettingStopsTheStart(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t, kafkatest.Topic("wide", 2, "cleanup.policy=compact"), kafkatest.Topic("expiring", 1)).Addr()
+	addr := testnode.Start(t, kafkatest.Topic("wide", 2, "cleanup.policy=compact"), kafkatest.Topic("expiring", 1)).Addr()
 	for setting, want := range map[string]string{
 		"kafkastore.topic=wide": "one partition", "kafkastore.topic=expiring": "cleanup.policy=delete",
 		"schema.compatibility.level=some": "BACKWARD", "kafkastore.bootstrap.servers=": "is required",
@@ -263,7 +263,7 @@ func TestAnUnsuitableTopicOrSettingStopsTheStart(t *testing.T) {
 // A consumer may skip a record whose schema does not exist, so an instance that cannot know must not say so.
 func TestAnUnknownIDIsNotDeniedWhileKafkaIsDown(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t)
+	node := testnode.Start(t)
 	url, _ := registrytest.Start(t, node.Addr())
 	if status, response := call(url, "POST", "/subjects/s/versions", `{"schema":"\"long\""}`); status != 200 {
 		t.Fatal(response)

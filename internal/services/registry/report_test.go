@@ -6,43 +6,22 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/services/registry/registrytest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
-type registryLog struct {
-	mu      sync.Mutex
-	written []byte // guarded by mu
-}
-
-func (l *registryLog) Write(b []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.written = append(l.written, b...)
-	return len(b), nil
-}
-
-func (l *registryLog) text() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return string(l.written)
-}
+type registryLog struct{ testwait.Log }
 
 // has waits for the end of the report. It returns whether one line has all parts, and no line a
 // part that follows "!".
 func (l *registryLog) has(t *testing.T, parts []string) bool {
 	t.Helper()
-	for deadline := time.Now().Add(30 * time.Second); !strings.Contains(l.text(), "checked the stored schemas"); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("the start reports nothing")
-		}
-	}
-	text := l.text()
+	text := l.Await(t, "checked the stored schemas")
 	return slices.ContainsFunc(strings.Split(text, "\n"), func(line string) bool {
 		return !slices.ContainsFunc(parts, func(part string) bool {
 			if unwanted, negated := strings.CutPrefix(part, "!"); negated {
@@ -62,7 +41,7 @@ func startLogged(t *testing.T, addr string) (url string, stop func(), log *regis
 
 func TestTheReportNamesManySubjectsInFewLines(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t, kafkatest.Topic("_schemas", 1, "cleanup.policy=compact")).Addr()
+	addr := testnode.Start(t, kafkatest.Topic("_schemas", 1, "cleanup.policy=compact")).Addr()
 	p, err := client.NewProducer(client.Properties{"bootstrap.servers": addr})
 	if err != nil {
 		t.Fatal(err)
@@ -77,14 +56,14 @@ func TestTheReportNamesManySubjectsInFewLines(t *testing.T) {
 	}
 	log := &registryLog{}
 	registrytest.StartWithLog(t, addr, log)
-	if !log.has(t, []string{"affected=10050", "unlisted=50"}) || !log.has(t, []string{"s09999", "!s10000"}) || strings.Count(log.text(), "\n") > 350 {
-		t.Errorf("the log has %d lines and ends with %s", strings.Count(log.text(), "\n"), log.text()[len(log.text())-300:])
+	if !log.has(t, []string{"affected=10050", "unlisted=50"}) || !log.has(t, []string{"s09999", "!s10000"}) || strings.Count(log.String(), "\n") > 350 {
+		t.Errorf("the log has %d lines and ends with %s", strings.Count(log.String(), "\n"), log.String()[len(log.String())-300:])
 	}
 }
 
 func TestTheFileSetsTheDefaultsOfValidation(t *testing.T) {
 	t.Parallel()
-	url, _ := registrytest.Start(t, kafkatest.Start(t).Addr(), "schema.validate.fields=true", "schema.validate.new.schemas=false")
+	url, _ := registrytest.Start(t, testnode.Start(t).Addr(), "schema.validate.fields=true", "schema.validate.new.schemas=false")
 	const reserving = `,"metadata":{"properties":{"confluent:reserved":"a"}}}`
 	if status, response := call(url, "POST", "/subjects/s/versions", `{"schema":`+record("pg-prod.R", "a:int")+reserving); status != 409 {
 		t.Errorf("a reserved field gets %d %s", status, response)

@@ -7,12 +7,13 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/services/registry/registrytest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 func TestAnInstanceMakesOnlyTheChangesThatItsSettingsAllow(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t).Addr()
+	addr := testnode.Start(t).Addr()
 	reader, _ := registrytest.Start(t, addr, "leader.eligibility=false")
 	fixed, _ := registrytest.Start(t, addr, "mode.mutability=false")
 	for _, step := range []struct {
@@ -34,7 +35,7 @@ func TestAnInstanceMakesOnlyTheChangesThatItsSettingsAllow(t *testing.T) {
 
 func TestTheTopicIsCreatedCompactedWithTheGivenSettings(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t).Addr()
+	addr := testnode.Start(t).Addr()
 	registrytest.Start(t, addr, "kafkastore.topic.config.segment.ms=7000000", "kafkastore.topic.config.cleanup.policy=delete",
 		"kafkastore.topic.replication.factor=-1")
 	admin, err := client.NewAdmin(client.Properties{"bootstrap.servers": addr})
@@ -53,7 +54,7 @@ func TestTheTopicIsCreatedCompactedWithTheGivenSettings(t *testing.T) {
 
 func TestTheGreatestIDThatWasEverWrittenIsNotGivenAgain(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t, kafkatest.Topic("_schemas", 1, "cleanup.policy=compact")).Addr()
+	addr := testnode.Start(t, kafkatest.Topic("_schemas", 1, "cleanup.policy=compact")).Addr()
 	// Version 0 makes the registry skip the first record, but another reader may have used its id.
 	produce(t, addr, `{"keytype":"SCHEMA","subject":"a","version":0,"magic":1}`, `{"id":9,"schema":"\"int\""}`)
 	produce(t, addr, `{"keytype":"SCHEMA","subject":"b","version":1,"magic":1}`, `{"id":2,"schema":"\"long\""}`)

@@ -7,10 +7,11 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/security/credentials/jaas"
 	"barnabas/internal/services/registry/registrytest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -24,7 +25,7 @@ func startAsCaller(t *testing.T, settings ...string) func(login, request string)
 // startSecured starts a node with the topic t, the super user root and the users alice and bob.
 func startSecured(t *testing.T) (addr string) {
 	t.Helper()
-	return kafkatest.Start(t, kafkatest.Topic("t", 1), kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
+	return testnode.Start(t, kafkatest.Topic("t", 1), kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
 		kafkatest.Config("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-512"), kafkatest.Config("connection.failed.authentication.delay.ms", "0"), kafkatest.Config("super.users", "User:root;User:ANONYMOUS"),
 		kafkatest.Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
 		kafkatest.Config("listener.name.plaintext.plain.sasl.jaas.config", jaas.PlainModule+` required username=root password=r user_root=r user_alice=a user_bob=b;`)).Addr()
@@ -72,12 +73,16 @@ func expectCalls(t *testing.T, call func(login, request string) string, rows [][
 	for _, row := range rows {
 		pattern, await := strings.CutPrefix(row[2], "~")
 		want := regexp.MustCompile("^" + pattern)
-		got := call(row[0], row[1])
-		for deadline := time.Now().Add(20 * time.Second); await && !want.MatchString(got) && time.Now().Before(deadline); got = call(row[0], row[1]) {
-			time.Sleep(20 * time.Millisecond)
+		compare := func() error {
+			if got := call(row[0], row[1]); !want.MatchString(got) {
+				return fmt.Errorf("%s as %q: %s, want %s", row[1], row[0], got, pattern)
+			}
+			return nil
 		}
-		if !want.MatchString(got) {
-			t.Errorf("%s as %q: %s, want %s", row[1], row[0], got, pattern)
+		if await {
+			testwait.NoError(t, "a response", compare)
+		} else if err := compare(); err != nil {
+			t.Error(err)
 		}
 	}
 }
@@ -120,7 +125,7 @@ func TestCallersAreLimitedAndKeepTheirInstances(t *testing.T) {
 
 func TestOnlyWritersRegisterSchemas(t *testing.T) {
 	t.Parallel()
-	registry, _ := registrytest.Start(t, kafkatest.Start(t).Addr())
+	registry, _ := registrytest.Start(t, testnode.Start(t).Addr())
 	call := startAsCaller(t, "schema.registry.url", registry)
 	cluster := regexp.MustCompile(`/v3/clusters/[^"/]+`).FindString(call("root:r", "GET /v3/clusters"))
 	allow := func(user, operation string) string {

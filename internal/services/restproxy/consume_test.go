@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 )
 
 const allOfT = `{"partitions":[{"topic":"t","partition":0},{"topic":"t","partition":1},{"topic":"t","partition":2}]}`
@@ -53,7 +54,7 @@ func (r rig) read(instance, query string) (records []consumed) {
 // readAll reads until n records have arrived.
 func (r rig) readAll(instance string, n int) {
 	r.t.Helper()
-	r.until("the records", func() bool {
+	testwait.Until(r.t, "the records", func() bool {
 		n -= len(r.read(instance, "timeout=100"))
 		return n == 0
 	})
@@ -138,7 +139,7 @@ func TestDeliveredRecordsAreCommittedWhenTheirPartitionsAreRevoked(t *testing.T)
 		r.must("POST "+c+"/subscription", "-", subscription)
 		r.readAll(c, 6)
 		r.must("POST "+c+"/subscription", "-", strings.Replace(subscription, `"t"`, `"other"`, 1))
-		r.until("the new assignment", func() bool {
+		testwait.Until(r.t, "the new assignment", func() bool {
 			r.read(c, "timeout=20")
 			return strings.Contains(r.must("GET "+c+"/assignments", "-", ""), "other")
 		})
@@ -203,7 +204,7 @@ func TestAnInstanceThatOnlyReadsCommitsItsProgress(t *testing.T) {
 	c := r.instance("g", "")
 	r.must("POST "+c+"/assignments", "-", allOfT)
 	r.readAll(c, 6)
-	r.until("the automatic commit", func() bool {
+	testwait.Until(r.t, "the automatic commit", func() bool {
 		r.read(c, "timeout=250")
 		return r.committed("g") == [3]int64{2, 2, 2}
 	})

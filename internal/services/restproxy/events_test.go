@@ -2,23 +2,21 @@ package restproxy_test
 
 import (
 	"bufio"
-	"context"
 	"io"
 	"net/http"
 	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 )
 
 // events returns the data of the first n events of a stream, or of fewer if it ends, and its last id.
 func (r rig) events(query, lastID string, n int) (data []string, id string) {
 	r.t.Helper()
-	ctx, cancel := context.WithTimeout(r.t.Context(), time.Minute)
-	defer cancel()
+	ctx := testwait.Context(r.t)
 	request, err := http.NewRequestWithContext(ctx, "GET", r.url+"/topics/t/events?"+query, nil)
 	check(r.t, err)
 	request.Header.Set("Accept", "text/event-stream")

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"barnabas/internal/services/registry/registrytest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -84,7 +85,7 @@ const exampleInstance = "/consumers/billing/instances/c"
 
 func startExampleRig(t *testing.T) exampleRig {
 	t.Helper()
-	addr := kafkatest.Start(t, kafkatest.Topic("orders", 3, "compression.type=lz4"), kafkatest.Config("super.users", "User:ANONYMOUS"),
+	addr := testnode.Start(t, kafkatest.Topic("orders", 3, "compression.type=lz4"), kafkatest.Config("super.users", "User:ANONYMOUS"),
 		kafkatest.Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer")).Addr()
 	registry, _ := registrytest.Start(t, addr)
 	r := exampleRig{rig: rigOn(t, addr, "schema.registry.url="+registry, "consumer.fetch.max.wait.ms=10"), registry: registry}

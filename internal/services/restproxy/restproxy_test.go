@@ -10,16 +10,17 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/services/registry/registrytest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 // start runs a proxy with a registry and a broker that has the topics t (one partition) and wide (three).
 func start(t *testing.T, settings ...string) (url, cluster string) {
 	t.Helper()
-	addr := kafkatest.Start(t, kafkatest.Topic("t", 1, "max.message.bytes=1000"), kafkatest.Topic("wide", 3), kafkatest.Config("auto.create.topics.enable", "false")).Addr()
+	addr := testnode.Start(t, kafkatest.Topic("t", 1, "max.message.bytes=1000"), kafkatest.Topic("wide", 3)).Addr()
 	registry, _ := registrytest.Start(t, addr)
 	r := rigOn(t, addr, append([]string{"schema.registry.url=" + registry}, settings...)...)
 	return r.url, r.v3
@@ -163,15 +164,13 @@ func TestUnusedInstancesExpireAndFreeTheirSlots(t *testing.T) {
 	t.Parallel()
 	url, _ := start(t, "consumer.instances.max=1", "consumer.instance.timeout.ms=50")
 	for _, name := range []string{"first", "second"} {
-		for deadline := time.Now().Add(time.Minute); ; time.Sleep(5 * time.Millisecond) {
+		testwait.Until(t, "a slot for the "+name+" instance", func() bool {
 			status, response := call("POST", url+"/consumers/g", "-", `{"name":"`+name+`"}`)
-			if status == 200 {
-				break
-			}
-			if status != 429 || time.Now().After(deadline) {
+			if status != 200 && status != 429 {
 				t.Fatalf("got %d %s", status, response)
 			}
-		}
+			return status == 200
+		})
 	}
 	if status, response := call("GET", url+"/consumers/g/instances/first/subscription", "-", ""); status != 404 {
 		t.Errorf("got %d %s", status, response)

@@ -8,11 +8,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/restproxy"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -59,7 +60,7 @@ type rig struct {
 // startRig starts a proxy on a node whose topic t has three partitions. Settings are key=value.
 func startRig(t *testing.T, settings ...string) rig {
 	t.Helper()
-	node := kafkatest.Start(t, kafkatest.Topic("t", 3, "retention.ms=-1"), kafkatest.Topic("other", 1))
+	node := testnode.Start(t, kafkatest.Topic("t", 3), kafkatest.Topic("other", 1))
 	return rigOn(t, node.Addr(), append(settings, "consumer.fetch.max.wait.ms=10")...)
 }
 
@@ -125,8 +126,7 @@ func partitionsOfT() []client.TopicPartition {
 // stored reads the whole topic t without the proxy.
 func (r rig) stored() (logs [3][]*client.Record) {
 	r.t.Helper()
-	ctx, cancel := context.WithTimeout(r.t.Context(), time.Minute)
-	defer cancel()
+	ctx := testwait.Context(r.t)
 	ends, err := r.admin.ListOffsets(ctx, client.LatestOffset, partitionsOfT()...)
 	check(r.t, err)
 	consumer, err := client.NewConsumer(client.Properties{"bootstrap.servers": r.addr, "auto.offset.reset": "earliest", "fetch.max.wait.ms": "10"})
@@ -154,14 +154,4 @@ func (r rig) committed(group string) (offsets [3]int64) {
 		offsets[i] = all[p].Offset
 	}
 	return offsets
-}
-
-// until repeats a step, which contains a request that waits, until it returns true.
-func (r rig) until(what string, step func() bool) {
-	r.t.Helper()
-	for deadline := time.Now().Add(time.Minute); !step(); {
-		if time.Now().After(deadline) {
-			r.t.Fatalf("still waiting for %s", what)
-		}
-	}
 }

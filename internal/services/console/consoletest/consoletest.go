@@ -5,15 +5,15 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"log/slog"
 	"maps"
 	"net/http"
 	"net/http/cookiejar"
-	"sync"
 	"testing"
-	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/console"
 )
@@ -26,25 +26,12 @@ type Console struct {
 	// Body is that of the last response.
 	Body []byte
 	t    testing.TB
-	log  *logBuffer
-}
-
-type logBuffer struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (b *logBuffer) Write(line []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.text.Write(line)
+	log  *testwait.Log
 }
 
 // Log returns what the console has logged so far, at all levels.
 func (c *Console) Log() string {
-	c.log.mu.Lock()
-	defer c.log.mu.Unlock()
-	return c.log.text.String()
+	return c.log.String()
 }
 
 // At returns the same browser with another URL in front of its paths.
@@ -62,7 +49,7 @@ func Start(t testing.TB, properties map[string]string) *Console {
 	ctx, cancel := context.WithCancel(context.Background())
 	ready := make(chan string, 1)
 	done := make(chan error, 1)
-	c := &Console{t: t, log: new(logBuffer)}
+	c := &Console{t: t, log: new(testwait.Log)}
 	log := slog.New(slog.NewTextHandler(c.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	go func() {
 		done <- console.Run(ctx, all, httpd.Environment{Log: log, Version: "test", Ready: func(urls []string) { ready <- urls[0] }})
@@ -122,12 +109,13 @@ func (c *Console) Must(method, path string, body, response any) {
 	}
 }
 
-// Until waits for a condition, and fails the test after a minute.
+// Until waits for a condition, as testwait.Until does. A failure shows the last response.
 func (c *Console) Until(what string, holds func() bool) {
 	c.t.Helper()
-	for deadline := time.Now().Add(time.Minute); !holds(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			c.t.Fatalf("still waiting for %s; the last response was %s", what, c.Body)
+	testwait.NoError(c.t, what, func() error {
+		if !holds() {
+			return fmt.Errorf("the last response was %s", c.Body)
 		}
-	}
+		return nil
+	})
 }

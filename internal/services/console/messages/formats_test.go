@@ -13,6 +13,7 @@ import (
 	"barnabas/client"
 	"barnabas/internal/services/console/consoletest"
 	"barnabas/internal/services/registry/registrytest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -47,7 +48,7 @@ type withRegistry struct {
 
 func startWithRegistry(t *testing.T) withRegistry {
 	t.Helper()
-	addr := kafkatest.Start(t, kafkatest.Topic("t", 1)).Addr()
+	addr := testnode.Start(t, kafkatest.Topic("t", 1)).Addr()
 	registry, _ := registrytest.Start(t, addr)
 	producer, err := client.NewProducer(client.Properties{"bootstrap.servers": addr})
 	check(t, err)

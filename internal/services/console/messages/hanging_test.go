@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"barnabas/internal/services/console/consoletest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -14,7 +15,7 @@ func TestRecordsAreWrittenAndReadWhileABootstrapServerHangs(t *testing.T) {
 	hanging, err := net.Listen("tcp", "127.0.0.1:0")
 	check(t, err)
 	t.Cleanup(func() { check(t, hanging.Close()) })
-	addr := kafkatest.Start(t, kafkatest.Topic("t", 1)).Addr()
+	addr := testnode.Start(t, kafkatest.Topic("t", 1)).Addr()
 	c := consoletest.Start(t, map[string]string{"bootstrap.servers": hanging.Addr().String() + "," + addr})
 	for i := range 6 {
 		c.Must("POST", "/api/topics/t/records", object{}, nil)
@@ -26,7 +27,7 @@ func TestRecordsAreWrittenAndReadWhileABootstrapServerHangs(t *testing.T) {
 
 func TestRecordsAreWrittenAndReadAfterTheOnlyBootstrapServerHasStopped(t *testing.T) {
 	t.Parallel()
-	cluster := kafkatest.StartCluster(t, 3, kafkatest.Topic("t", 1))
+	cluster := testnode.StartCluster(t, 3, kafkatest.Topic("t", 1))
 	lost := cluster.Node(cluster.Leader("t", 0)%3 + 1)
 	c := consoletest.Start(t, map[string]string{"bootstrap.servers": lost.Addr()})
 	c.Must("POST", "/api/topics/t/records", object{}, nil)

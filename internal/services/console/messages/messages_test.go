@@ -16,6 +16,7 @@ import (
 	"barnabas/client"
 	"barnabas/internal/services/console/consoletest"
 	"barnabas/internal/services/registry/registrytest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -48,9 +49,9 @@ func check(t *testing.T, err error) {
 }
 
 // start returns a console, and a producer for its cluster with the topic t.
-func start(t *testing.T, partitions int, producerProperties client.Properties) (*consoletest.Console, *client.Producer) {
+func start(t *testing.T, partitions int, producerProperties client.Properties, options ...kafkatest.Option) (*consoletest.Console, *client.Producer) {
 	t.Helper()
-	addr := kafkatest.Start(t, kafkatest.Topic("t", partitions, "retention.ms=-1"), kafkatest.Config("transaction.state.log.num.partitions", "1")).Addr()
+	addr := testnode.Start(t, append(options, kafkatest.Topic("t", partitions), kafkatest.Config("transaction.state.log.num.partitions", "1"))...).Addr()
 	properties := client.Properties{"bootstrap.servers": addr}
 	maps.Copy(properties, producerProperties)
 	producer, err := client.NewProducer(properties)
@@ -190,7 +191,7 @@ func TestProducedRecordsAreDecoded(t *testing.T) {
 
 func TestBadRequestsAreRefused(t *testing.T) {
 	t.Parallel()
-	c, _ := start(t, 1, nil)
+	c, _ := start(t, 1, nil, testnode.AutoCreateTopics()) // the console must not create a missing topic
 	for _, test := range []struct {
 		path string
 		body object
@@ -262,7 +263,7 @@ func TestSearchStopsAtItsBudgetAndContinues(t *testing.T) {
 
 func TestRegistryFormatsAreProducedDecodedAndFiltered(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t, kafkatest.Topic("t", 1)).Addr()
+	addr := testnode.Start(t, kafkatest.Topic("t", 1)).Addr()
 	registry, _ := registrytest.Start(t, addr)
 	c := consoletest.Start(t, map[string]string{"bootstrap.servers": addr, "schema.registry.url": registry})
 	for format, schema := range map[string]object{

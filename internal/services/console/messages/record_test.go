@@ -11,6 +11,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/services/console/consoletest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -20,7 +21,7 @@ func TestARecordIsProducedAndShownWhole(t *testing.T) {
 		_, _ = io.WriteString(w, `{"schema":"\"int\""}`)
 	}))
 	t.Cleanup(registry.Close)
-	c := consoletest.Start(t, map[string]string{"bootstrap.servers": kafkatest.Start(t, kafkatest.Topic("t", 9)).Addr(), "schema.registry.url": registry.URL})
+	c := consoletest.Start(t, map[string]string{"bootstrap.servers": testnode.Start(t, kafkatest.Topic("t", 9)).Addr(), "schema.registry.url": registry.URL})
 	headers := []object{{"name": "__value_schema_id", "value": object{"format": "hex", "text": "0000000001"}}}
 	want := "[{__value_schema_id {hex 0000000001  []}}"
 	for i := range 9 {

@@ -9,13 +9,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/config"
 	"barnabas/internal/services/console/access"
 	"barnabas/internal/services/console/consoletest"
 	"barnabas/internal/services/registry/registrytest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -76,7 +77,7 @@ func TestAnExpressionSelectsByEveryPartOfARecord(t *testing.T) {
 
 func TestExpressionsAndExactKeysWorkOnEverySchemaFormat(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t, kafkatest.Topic("t", 1)).Addr()
+	addr := testnode.Start(t, kafkatest.Topic("t", 1)).Addr()
 	registry, _ := registrytest.Start(t, addr)
 	c := consoletest.Start(t, map[string]string{"bootstrap.servers": addr, "schema.registry.url": registry})
 	for subject, schema := range map[string]object{
@@ -171,7 +172,7 @@ func TestARecordPastTheLimitIsCountedAndAnExpressionPastItEndsTheSearch(t *testi
 func TestATailReportsWhatItCouldNotExamine(t *testing.T) {
 	t.Parallel()
 	c, producer := start(t, 1, nil)
-	c.HTTP.Timeout = time.Minute
+	c.HTTP.Timeout = testwait.Limit
 	response, err := c.HTTP.Post(c.URL+"/api/topics/t/tail", "application/json", strings.NewReader(`{"expression":"value.a == 1","keyFormat":"integer"}`))
 	check(t, err)
 	defer func() { check(t, response.Body.Close()) }()
@@ -217,7 +218,7 @@ func TestASearchCountsWhatTransactionsHide(t *testing.T) {
 
 func TestASearchIsNotCompleteWhileAPartitionIsOffline(t *testing.T) {
 	t.Parallel()
-	cluster := kafkatest.StartCluster(t, 3)
+	cluster := testnode.StartCluster(t, 3)
 	c := consoletest.Start(t, map[string]string{"bootstrap.servers": strings.Join(cluster.Addrs(), ",")})
 	c.Must("POST", "/api/topics", object{"name": "t", "partitions": 3, "replicas": 1}, nil)
 	c.Until("leaders", func() bool {
@@ -296,7 +297,7 @@ func TestACursorDoesNotOutliveItsTopic(t *testing.T) {
 
 func TestOffsetsThatAreDeletedBetweenPagesAreCounted(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t, kafkatest.Topic("t", 1)).Addr()
+	addr := testnode.Start(t, kafkatest.Topic("t", 1)).Addr()
 	c := consoletest.Start(t, map[string]string{"bootstrap.servers": addr})
 	producer, err := client.NewProducer(client.Properties{"bootstrap.servers": addr})
 	check(t, err)
@@ -317,7 +318,7 @@ func TestOffsetsThatAreDeletedBetweenPagesAreCounted(t *testing.T) {
 
 func TestASearchFromTheNewestCountsOffsetsThatAreDeletedBetweenPages(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t, kafkatest.Topic("t", 1)).Addr()
+	addr := testnode.Start(t, kafkatest.Topic("t", 1)).Addr()
 	c := consoletest.Start(t, map[string]string{"bootstrap.servers": addr})
 	admin, err := client.NewAdmin(client.Properties{"bootstrap.servers": addr})
 	check(t, err)
@@ -342,7 +343,7 @@ func TestASearchFromTheNewestCountsOffsetsThatAreDeletedBetweenPages(t *testing.
 
 func TestATopicThatMayNotBeReadIsNotReportedAsEmpty(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t, kafkatest.Config("authorizer.class.name", config.StandardAuthorizer),
+	addr := testnode.Start(t, kafkatest.Config("authorizer.class.name", config.StandardAuthorizer),
 		kafkatest.Config("allow.everyone.if.no.acl.found", "true"), kafkatest.Topic("t", 1)).Addr()
 	c := consoletest.Start(t, map[string]string{"bootstrap.servers": addr})
 	if got := reportOf(t, c, object{}); got.End != "complete" {
@@ -358,8 +359,8 @@ func TestATopicThatMayNotBeReadIsNotReportedAsEmpty(t *testing.T) {
 
 func TestATailEndsIfItsTopicIsCreatedAgain(t *testing.T) {
 	t.Parallel()
-	c, _ := start(t, 1, nil)
-	c.HTTP.Timeout = 30 * time.Second
+	c, _ := start(t, 1, nil, testnode.AutoCreateTopics()) // the tail must not create the deleted topic
+	c.HTTP.Timeout = testwait.Limit
 	response, err := c.HTTP.Post(c.URL+"/api/topics/t/tail", "application/json", strings.NewReader(`{}`))
 	check(t, err)
 	defer func() { check(t, response.Body.Close()) }()

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"barnabas/internal/services/console/consoletest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -29,7 +30,7 @@ func uploadedBytes(store string) (total int64) {
 func TestRemoteSizeIsThatOfTheUploadedSegments(t *testing.T) {
 	t.Parallel()
 	store := t.TempDir()
-	node := kafkatest.Start(t, kafkatest.Tiered(store), kafkatest.Config("barnabas.admin.listener", "127.0.0.1:0"),
+	node := testnode.Start(t, kafkatest.Tiered(store), testnode.Retention(), kafkatest.Config("barnabas.admin.listener", "127.0.0.1:0"),
 		kafkatest.Topic("t", 1, "remote.storage.enable=true", "local.retention.ms=1"))
 	producer, err := kgo.NewClient(kgo.SeedBrokers(node.Addr()), kgo.DefaultProduceTopic("t"))
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"barnabas/internal/services/console/consoletest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -13,7 +14,7 @@ type object = map[string]any
 
 func TestListIsFilteredSortedAndPaged(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("_own", 1), kafkatest.Topic("a", 2), kafkatest.Topic("Big", 1), kafkatest.Topic("c", 3))
+	node := testnode.Start(t, kafkatest.Topic("_own", 1), kafkatest.Topic("a", 2), kafkatest.Topic("Big", 1), kafkatest.Topic("c", 3))
 	c := consoletest.Start(t, map[string]string{"bootstrap.servers": node.Addr()})
 	c.Must("POST", "/api/topics/Big/records", object{}, nil)
 	for query, want := range map[string]string{
@@ -43,7 +44,7 @@ func TestListIsFilteredSortedAndPaged(t *testing.T) {
 
 func TestRetentionRulesFollowTheConfiguration(t *testing.T) {
 	t.Parallel()
-	c := consoletest.Start(t, map[string]string{"bootstrap.servers": kafkatest.Start(t, kafkatest.Topic("t", 1)).Addr()})
+	c := consoletest.Start(t, map[string]string{"bootstrap.servers": testnode.Start(t, kafkatest.Topic("t", 1)).Addr()})
 	for _, step := range []struct {
 		configs object
 		want    string

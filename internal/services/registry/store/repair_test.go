@@ -1,14 +1,15 @@
 package store
 
 import (
-	"context"
 	"log/slog"
+	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/services/registry/catalog"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -24,22 +25,19 @@ func (l logLines) Write(line []byte) (int, error) {
 func (l logLines) await(t *testing.T, text string) {
 	t.Helper()
 	for {
-		select {
-		case line := <-l:
-			if strings.Contains(line, text) {
-				return
-			} else if strings.Contains(line, "wrote records") {
-				t.Fatalf("a repair comes before %q", text)
-			}
-		case <-time.After(time.Minute):
-			t.Fatalf("the log lacks %q", text)
+		line := testwait.Receive(t, "a log line with "+strconv.Quote(text), l)
+		if strings.Contains(line, text) {
+			return
+		}
+		if strings.Contains(line, "wrote records") {
+			t.Fatalf("a repair comes before %q", text)
 		}
 	}
 }
 
 func TestRepairsWaitUntilAnotherRegistryHasStopped(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t, kafkatest.Topic("_schemas", 1, "cleanup.policy=compact")).Addr()
+	addr := testnode.Start(t, kafkatest.Topic("_schemas", 1, "cleanup.policy=compact")).Addr()
 	connection := client.Properties{"bootstrap.servers": addr}
 	producer, err := client.NewProducer(connection)
 	check(t, err)
@@ -53,13 +51,12 @@ func TestRepairsWaitUntilAnotherRegistryHasStopped(t *testing.T) {
 	member, err := client.NewConsumer(client.Properties{"bootstrap.servers": addr, "group.id": "other", "auto.offset.reset": "earliest"})
 	check(t, err)
 	check(t, member.Subscribe([]string{"_schemas"}, client.RebalanceListener{}))
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
+	ctx := testwait.Context(t)
 	_, err = member.Poll(ctx)
 	check(t, err)
 
 	log := make(logLines, 1000)
-	s, err := Open(t.Context(), Config{Properties: connection, Topic: "_schemas", Group: "other", WriteTimeout: time.Minute,
+	s, err := Open(t.Context(), Config{Properties: connection, Topic: "_schemas", Group: "other", WriteTimeout: testwait.Limit,
 		Log: slog.New(slog.NewTextHandler(log, nil))})
 	check(t, err)
 	defer func() { check(t, s.Close()) }()
@@ -79,7 +76,7 @@ func TestOnlyATransactionMarksProtobufAsTheEarlierReleases(t *testing.T) {
 		r.Value = append([]byte(`{"schemaType":"PROTOBUF",`), r.Value[1:]...)
 		return r
 	}
-	connection := client.Properties{"bootstrap.servers": kafkatest.Start(t, kafkatest.Topic("_schemas", 1, "cleanup.policy=compact")).Addr()}
+	connection := client.Properties{"bootstrap.servers": testnode.Start(t, kafkatest.Topic("_schemas", 1, "cleanup.policy=compact")).Addr()}
 	producer, err := client.NewProducer(connection)
 	check(t, err)
 	other := record("other", 1)

@@ -2,13 +2,14 @@ package store
 
 import (
 	"log/slog"
+	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/services/registry/catalog"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 )
 
 // testTopic is a topic with a client to change it.
@@ -26,7 +27,7 @@ func newTestTopic(t *testing.T, addr, name string) *testTopic {
 	t.Cleanup(func() { check(t, admin.Close()) })
 	log := make(logLines, 1000)
 	return &testTopic{T: t, admin: admin, log: log, config: Config{Properties: connection, Topic: name, ReplicationFactor: 1,
-		Group: "other", WriteTimeout: time.Minute, Log: slog.New(slog.NewTextHandler(log, nil))}}
+		Group: "other", WriteTimeout: testwait.Limit, Log: slog.New(slog.NewTextHandler(log, nil))}}
 }
 
 func (t *testTopic) produce(records ...catalog.Record) {
@@ -43,16 +44,11 @@ func (t *testTopic) produce(records ...catalog.Record) {
 func (t *testTopic) setPolicy(policy string) {
 	topic := client.TopicConfigs(t.config.Topic)
 	check(t.T, t.admin.AlterConfigs(t.Context(), topic, client.Set("cleanup.policy", policy)))
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(time.Millisecond) {
+	testwait.Until(t.T, "the policy "+policy, func() bool {
 		entries, err := t.admin.DescribeConfigs(t.Context(), topic)
 		check(t.T, err)
-		for _, e := range entries {
-			if e.Name == "cleanup.policy" && e.Value == policy {
-				return
-			}
-		}
-	}
-	t.Fatal("the policy does not change")
+		return slices.ContainsFunc(entries, func(e client.ConfigEntry) bool { return e.Name == "cleanup.policy" && e.Value == policy })
+	})
 }
 
 // deleteBefore deletes records, which brokers allow only under the policy delete, and then sets a policy.
@@ -96,7 +92,7 @@ func expect(t *testing.T, text string, parts ...string) {
 
 func TestTheStartJudgesWhatTheTopicHolds(t *testing.T) {
 	t.Parallel()
-	addr := kafkatest.Start(t).Addr()
+	addr := testnode.Start(t, testnode.AutoCreateTopics()).Addr() // the store must create its topic before the broker does
 	first := schemaRecord("a", 1, `"int"`)
 	second := schemaRecord("b", 2, `"long"`)
 	level := catalog.Record{Key: []byte(`{"keytype":"CONFIG","magic":0}`), Value: []byte(`{"compatibilityLevel":"FULL"}`)}

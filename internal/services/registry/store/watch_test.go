@@ -6,7 +6,8 @@ import (
 	"time"
 
 	"barnabas/client"
-	"barnabas/kafkatest"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 )
 
 func (t *testTopic) open() *Store {
@@ -18,7 +19,7 @@ func (t *testTopic) open() *Store {
 
 func TestEachChangeOfTheTopicIsReportedOnce(t *testing.T) {
 	t.Parallel()
-	topic := newTestTopic(t, kafkatest.Start(t).Addr(), "_schemas")
+	topic := newTestTopic(t, testnode.Start(t).Addr(), "_schemas")
 	s := topic.open()
 	first := schemaRecord("a", 1, `"int"`)
 	topic.produce(first, first, schemaRecord("b", 2, `"long"`), schemaRecord("c", 3, `"string"`))
@@ -51,7 +52,7 @@ func TestEachChangeOfTheTopicIsReportedOnce(t *testing.T) {
 
 func TestARunningStoreNoticesALossAndAnotherRegistry(t *testing.T) {
 	t.Parallel()
-	topic := newTestTopic(t, kafkatest.Start(t).Addr(), "_schemas")
+	topic := newTestTopic(t, testnode.Start(t).Addr(), "_schemas")
 	topic.config.watchInterval = 10 * time.Millisecond
 	s := topic.open()
 	topic.produce(schemaRecord("a", 1, `"int"`))
@@ -65,7 +66,7 @@ func TestARunningStoreNoticesALossAndAnotherRegistry(t *testing.T) {
 	check(t, err)
 	defer func() { check(t, member.Close()) }()
 	check(t, member.Subscribe([]string{"_schemas"}, client.RebalanceListener{}))
-	_, err = member.Poll(t.Context())
+	_, err = member.Poll(testwait.Context(t))
 	check(t, err)
 	topic.log.await(t, "another registry is running")
 	if !s.otherRegistryRuns(t.Context()) {

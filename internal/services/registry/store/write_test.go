@@ -7,11 +7,11 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
-	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/services/registry/catalog"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 )
 
 func check(t *testing.T, err error) {
@@ -23,7 +23,7 @@ func check(t *testing.T, err error) {
 
 func open(t *testing.T, connection client.Properties) *Store {
 	s, err := Open(t.Context(), Config{Properties: connection, Topic: "_schemas", ReplicationFactor: 1,
-		WriteTimeout: time.Minute, Log: slog.New(slog.DiscardHandler)})
+		WriteTimeout: testwait.Limit, Log: slog.New(slog.DiscardHandler)})
 	check(t, err)
 	t.Cleanup(func() { check(t, s.Close()) })
 	return s
@@ -38,7 +38,7 @@ func schemaRecord(subject string, id int32, schema string) catalog.Record {
 
 func TestChangeIsDecidedAgainAfterAnotherWrite(t *testing.T) {
 	t.Parallel()
-	connection := client.Properties{"bootstrap.servers": kafkatest.Start(t).Addr()}
+	connection := client.Properties{"bootstrap.servers": testnode.Start(t).Addr()}
 	s := open(t, connection)
 	other, err := client.NewProducer(connection)
 	check(t, err)
@@ -61,7 +61,7 @@ func TestChangeIsDecidedAgainAfterAnotherWrite(t *testing.T) {
 
 func TestChangeThatIsNotCommittedFailsAndLeavesNothing(t *testing.T) {
 	t.Parallel()
-	s := open(t, client.Properties{"bootstrap.servers": kafkatest.Start(t).Addr()})
+	s := open(t, client.Properties{"bootstrap.servers": testnode.Start(t).Addr()})
 	err := s.Change(t.Context(), func(*catalog.Snapshot, func(string) int32) ([]catalog.Record, error) {
 		return []catalog.Record{schemaRecord("small", 1, `"int"`), schemaRecord("large", 2, strings.Repeat("x", 2<<20))}, nil
 	})
@@ -73,7 +73,7 @@ func TestChangeThatIsNotCommittedFailsAndLeavesNothing(t *testing.T) {
 
 func TestAReaderMissesNoVersionDuringItsRepair(t *testing.T) {
 	t.Parallel()
-	connection := client.Properties{"bootstrap.servers": kafkatest.Start(t).Addr()}
+	connection := client.Properties{"bootstrap.servers": testnode.Start(t).Addr()}
 	s := open(t, connection)
 	s.stopBackground()
 	version := schemaRecord("s", 1, `"int"`)
