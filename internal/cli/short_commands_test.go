@@ -7,6 +7,7 @@ import (
 
 	"barnabas/internal/cli/profile"
 	"barnabas/internal/cli/short"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -45,7 +46,7 @@ func TestShortCommandsDeclareNoOptionTwice(t *testing.T) {
 func TestKafkasToolsUseAProfileOnlyWithTheOption(t *testing.T) {
 	t.Setenv(profile.DirVariable, t.TempDir())
 	t.Setenv(profile.Variable, "test")
-	node := kafkatest.Start(t, kafkatest.Topic("orders", 1))
+	node := testnode.Start(t, kafkatest.Topic("orders", 1), testnode.AutoCreateTopics()) // no command may create a missing topic
 	if _, stderr, exit := call("barnabas", "profile", "create", "test", "-b", node.Addr(), "--registry", "http://"+node.Addr(), "--use"); exit != 0 {
 		t.Fatal(stderr)
 	}

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"path/filepath"
 	"regexp"
@@ -12,13 +11,14 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 // truncationDrill runs commands against a cluster whose node 1 has truncated committed records.
 type truncationDrill struct {
 	t       *testing.T
-	ctx     context.Context
 	cluster *kafkatest.Cluster
 }
 
@@ -31,32 +31,31 @@ func (d *truncationDrill) must(err error) {
 
 func (d *truncationDrill) run(args ...string) (output string, exit int) {
 	var stdout, stderr bytes.Buffer
-	exit = Main(d.ctx, append([]string{"barnabas"}, args...), Streams{Stdin: strings.NewReader(""), Stdout: &stdout, Stderr: &stderr})
+	exit = Main(testwait.Context(d.t), append([]string{"barnabas"}, args...), Streams{Stdin: strings.NewReader(""), Stdout: &stdout, Stderr: &stderr})
 	return stdout.String() + stderr.String(), exit
 }
 
 // await repeats a command against node 3 until its output matches a pattern.
 func (d *truncationDrill) await(pattern, line string) {
 	d.t.Helper()
-	for want := regexp.MustCompile(pattern); ; time.Sleep(50 * time.Millisecond) {
+	want := regexp.MustCompile(pattern)
+	testwait.NoError(d.t, line, func() error {
 		output, _ := d.run(append(strings.Fields(line), "--bootstrap-server", d.cluster.Node(3).Addr())...)
-		if want.MatchString(output) {
-			return
+		if !want.MatchString(output) {
+			return fmt.Errorf("%s is not in:\n%s", pattern, output)
 		}
-		if d.ctx.Err() != nil {
-			d.t.Fatalf("%s never printed %s:\n%s", line, pattern, output)
-		}
-	}
+		return nil
+	})
 }
 
 // loseRecords has broker 1 acknowledge records alone, and then elects broker 2 uncleanly.
 func (d *truncationDrill) loseRecords(cl *kgo.Client, lost []*kgo.Record) {
 	const describe = "topics --describe --topic orders"
 	d.await("Created topic|already exists", "topics --create --topic orders --replica-assignment 1:2 --config min.insync.replicas=1")
-	d.must(cl.ProduceSync(d.ctx, &kgo.Record{Topic: "orders", Value: []byte("on both")}).FirstErr())
+	d.must(cl.ProduceSync(testwait.Context(d.t), &kgo.Record{Topic: "orders", Value: []byte("on both")}).FirstErr())
 	d.must(d.cluster.Node(2).Stop())
 	d.await(`Leader: 1\s.*Isr: 1\s`, describe)
-	d.must(cl.ProduceSync(d.ctx, lost...).FirstErr())
+	d.must(cl.ProduceSync(testwait.Context(d.t), lost...).FirstErr())
 	d.must(d.cluster.Node(1).Stop())
 	d.must(d.cluster.Node(2).Restart())
 	d.await("Successfully|Valid replica already", "leader-election --election-type unclean --topic orders --partition 0")
@@ -67,13 +66,11 @@ func (d *truncationDrill) loseRecords(cl *kgo.Client, lost []*kgo.Record) {
 
 // The steps of docs/operate/truncated-records.md run in test/manual.
 func TestTruncatedRecordsAreRestoredUnchanged(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-	defer cancel()
 	dir := t.TempDir()
 	// Five voters keep a majority while both replicas are down.
-	cluster := kafkatest.StartCluster(t, 5, kafkatest.Dir(dir), kafkatest.Config("barnabas.admin.listener", "127.0.0.1:0"),
+	cluster := testnode.StartCluster(t, 5, kafkatest.Dir(dir), kafkatest.Config("barnabas.admin.listener", "127.0.0.1:0"),
 		kafkatest.Config("auto.leader.rebalance.enable", "false"), kafkatest.Config("broker.heartbeat.interval.ms", "200"))
-	d := &truncationDrill{t: t, ctx: ctx, cluster: cluster}
+	d := &truncationDrill{t: t, cluster: cluster}
 	cl, err := kgo.NewClient(kgo.SeedBrokers(cluster.Node(3).Addr()), kgo.MetadataMinAge(50*time.Millisecond))
 	d.must(err)
 	defer cl.Close()
@@ -94,6 +91,7 @@ func TestTruncatedRecordsAreRestoredUnchanged(t *testing.T) {
 		}
 	}
 	cl.AddConsumePartitions(map[string]map[int32]kgo.Offset{"orders": {0: kgo.NewOffset().At(1)}})
+	ctx := testwait.Context(t)
 	var got []*kgo.Record
 	for len(got) < len(lost) {
 		got = append(got, cl.PollFetches(ctx).Records()...)

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"barnabas/internal/security/credentials/jaas"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 )
 
 // The least that each image starts with. A later variable replaces an earlier one.
@@ -180,7 +180,7 @@ func (f onRecord) Write(p []byte) (int, error) {
 }
 
 func TestWaitForBrokers(t *testing.T) {
-	node := kafkatest.Start(t)
+	node := testnode.Start(t)
 	await := func(ctx context.Context, variables string, waiting func()) error {
 		c, err := read(t, "KAFKA_REST_BOOTSTRAP_SERVERS="+node.Addr()+"|"+variables)
 		if err != nil {

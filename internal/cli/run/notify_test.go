@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"barnabas/internal/base/testwait"
 )
 
 // TestServiceManagerIsTold: ready when clients are let in, stopping at the end.
@@ -19,7 +21,7 @@ func TestServiceManagerIsTold(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer socket.Close()
-	if err := socket.SetReadDeadline(time.Now().Add(30 * time.Second)); err != nil {
+	if err := socket.SetReadDeadline(time.Now().Add(testwait.Limit)); err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("NOTIFY_SOCKET", path)
@@ -42,7 +44,7 @@ func TestServiceManagerIsTold(t *testing.T) {
 		}
 		stop()
 	}
-	if c := <-code; c != 0 {
+	if c := testwait.Receive(t, "the end of the server", code); c != 0 {
 		t.Errorf("exit code %d\n%s", c, &stderr)
 	}
 	if err := notify(nil, notifyReady); err != nil {

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/kafka"
 )
@@ -141,13 +142,8 @@ func TestServerRunsUntilItIsToldToStop(t *testing.T) {
 		t.Error(err)
 	}
 	stop()
-	select {
-	case c := <-code:
-		if c != 0 {
-			t.Errorf("exit code %d\n%s", c, &stderr)
-		}
-	case <-time.After(30 * time.Second):
-		t.Fatal("still running")
+	if c := testwait.Receive(t, "the end of the server", code); c != 0 {
+		t.Errorf("exit code %d\n%s", c, &stderr)
 	}
 	if strings.Contains(stderr.String(), "level=ERROR") || strings.Contains(stderr.String(), "level=WARN") {
 		t.Errorf("complaints:\n%s", &stderr)
@@ -228,13 +224,10 @@ func TestKeeperFollowsTheHeap(t *testing.T) {
 		t.Errorf("at first %d %%", p)
 	}
 	large := make([]byte, 200<<20)
-	deadline := time.Now().Add(30 * time.Second)
-	for percent() != minPercent && time.Now().Before(deadline) {
+	testwait.Equal(t, "the percentage with 200 MiB alive", minPercent, func() int {
 		debug.FreeOSMemory()
-	}
-	if p := percent(); p != minPercent {
-		t.Errorf("with %d MiB alive %d %%", len(large)>>20, p)
-	}
+		return percent()
+	})
 	runtime.KeepAlive(large)
 	k.close()
 	k = keepMemory([]string{"GOGC=50"})

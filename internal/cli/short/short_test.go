@@ -14,9 +14,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/profile"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/formats/registryclient"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -169,7 +171,7 @@ func TestAClusterThatIsDownFailsAtTheFirstAttempt(t *testing.T) {
 
 func TestCompletion(t *testing.T) {
 	isolate(t)
-	node := kafkatest.Start(t, kafkatest.Topic("orders", 1), kafkatest.Topic("logs", 1))
+	node := testnode.Start(t, kafkatest.Topic("orders", 1), kafkatest.Topic("logs", 1))
 	admin, err := client.NewAdmin(client.Properties{"bootstrap.servers": node.Addr()})
 	if err != nil {
 		t.Fatal(err)
@@ -185,7 +187,7 @@ func TestCompletion(t *testing.T) {
 	if err := profile.Save(&profile.Profile{Name: "test", Properties: map[string]string{profile.ServersKey: node.Addr(), profile.RegistryKey: registry.URL}}); err != nil {
 		t.Fatal(err)
 	}
-	// A slow machine may miss the deadline of a completion, so each has several attempts.
+	// A slow machine may miss the deadline of a completion, so each is repeated.
 	for line, want := range map[string]string{
 		"":                                 "delete",
 		"--profile t":                      "test",
@@ -199,17 +201,13 @@ func TestCompletion(t *testing.T) {
 		"delete --profile test --subject ": "orders-value",
 		"delete --profile unknown ":        "",
 	} {
-		got := "?"
-		for attempt := 0; attempt < 10 && got != want; attempt++ {
+		testwait.Equal(t, fmt.Sprintf("the completion of %q", line), want, func() string {
 			offers, files := Complete(t.Context(), example(func(*Call) error { return nil }), strings.Split(line, " "))
-			got = strings.Join(offers, " ")
 			if files {
-				got = "FILES"
+				return "FILES"
 			}
-		}
-		if got != want {
-			t.Errorf("%q: %q, want %q", line, got, want)
-		}
+			return strings.Join(offers, " ")
+		})
 	}
 }
 

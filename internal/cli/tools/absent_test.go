@@ -10,6 +10,7 @@ import (
 	"barnabas/internal/cli/tools/records"
 	"barnabas/internal/cli/tools/transactions"
 	"barnabas/internal/cli/tooltest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -17,7 +18,7 @@ import (
 // Apache Kafka 4.4.0's tools.
 func TestToolsOnWhatIsNotThere(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1), testnode.AutoCreateTopics()) // no tool may create a missing topic
 	file := filepath.Join(t.TempDir(), "offsets.json")
 	if err := os.WriteFile(file, []byte(`{"partitions":[{"topic":"gone","partition":0,"offset":1}],"version":1}`), 0o644); err != nil {
 		t.Fatal(err)

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tools/configs"
 	"barnabas/internal/cli/tools/features"
@@ -73,7 +74,7 @@ func TestAdminToolsOnOldBrokersWithoutClusterAccess(t *testing.T) {
 }
 
 func TestReplicaVerificationFailsWhenInterruptedAfterAMismatch(t *testing.T) {
-	ctx, interrupt := context.WithTimeout(t.Context(), clusterPatience)
+	ctx, interrupt := context.WithCancel(testwait.Context(t))
 	defer interrupt()
 	stdout := tooltest.Watch("partition t-0 has unmatched checksum at offset 0")
 	stderr := &strings.Builder{}

@@ -2,13 +2,14 @@ package tools
 
 import (
 	"encoding/binary"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tools/cluster"
 	"barnabas/internal/cli/tools/configs"
@@ -18,6 +19,7 @@ import (
 	"barnabas/internal/cli/tools/records"
 	"barnabas/internal/cli/tools/topics"
 	"barnabas/internal/cli/tooltest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -51,15 +53,14 @@ func checkAdminCases(t *testing.T, servers string, cases ...adminCase) {
 // ask another broker.
 func awaitAdminCase(t *testing.T, servers string, c adminCase) {
 	t.Helper()
-	for passed, deadline := 0, time.Now().Add(clusterPatience); passed < 8; passed++ {
-		if ok, output := c.passes(servers); !ok {
-			passed = -1
-			if time.Now().After(deadline) {
-				t.Fatalf("%s: never printed %q; got\n%s", c.line, c.stdout, output)
+	testwait.NoError(t, c.line, func() error {
+		for range 8 {
+			if ok, output := c.passes(servers); !ok {
+				return fmt.Errorf("want %q, got\n%s", c.stdout, output)
 			}
-			time.Sleep(5 * time.Millisecond)
 		}
-	}
+		return nil
+	})
 }
 
 // windowsFile saves text as PowerShell does: UTF-16 with a mark, CRLF, and a blank last line.
@@ -73,7 +74,8 @@ func windowsFile(t *testing.T, text string) string {
 
 func TestAdminToolsTakeInputAsPeopleWriteIt(t *testing.T) {
 	t.Parallel()
-	servers := "PLAINTEXT://" + kafkatest.Start(t, kafkatest.Topic("t", 11), kafkatest.Topic("__hidden", 1)).Addr()
+	// No tool may create a missing topic, even if the broker would.
+	servers := "PLAINTEXT://" + testnode.Start(t, kafkatest.Topic("t", 11), kafkatest.Topic("__hidden", 1), testnode.AutoCreateTopics()).Addr()
 	const altered = "Completed updating config for topic t.\n"
 	checkAdminCases(t, servers,
 		adminCase{run: configs.Configs, line: "--alter --topic t --add-config retention.ms=1000, --delete-config segment.bytes,", stdout: altered},
@@ -97,7 +99,7 @@ func TestAdminToolsTakeInputAsPeopleWriteIt(t *testing.T) {
 // TestAdminToolsThroughFaults has t-0 on broker 1 only and t-1 on broker 3 only.
 func TestAdminToolsThroughFaults(t *testing.T) {
 	t.Parallel()
-	c := kafkatest.StartCluster(t, 3)
+	c := testnode.StartCluster(t, 3)
 	servers := c.Node(3).Addr() + "," + c.Node(1).Addr()
 	create := func(assignment, want string) {
 		checkAdminCases(t, servers, adminCase{run: topics.Topics, line: "--create --topic t --replica-assignment " + assignment, stdout: "Created topic t."})

@@ -8,11 +8,12 @@ import (
 	"barnabas/internal/cli/tools/groups"
 	"barnabas/internal/cli/tools/topics"
 	"barnabas/internal/cli/tooltest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 func TestGrowingAllTopicsKeepsCommittedOffsets(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1), kafkatest.Topic("b", 1), kafkatest.Config("offsets.topic.num.partitions", "2"))
+	node := testnode.Start(t, kafkatest.Topic("a", 1), kafkatest.Topic("b", 1), kafkatest.Config("offsets.topic.num.partitions", "2"))
 	expect := func(command func([]string, tool.IO) int, line string, wantExit int, texts ...string) {
 		t.Helper()
 		stdout, stderr, exit := tooltest.Call(command, append([]string{"--bootstrap-server", node.Addr()}, strings.Fields(line)...)...)

@@ -1,22 +1,21 @@
 package tools
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tools/console"
 	"barnabas/internal/cli/tools/perf"
 	"barnabas/internal/cli/tools/verifiable"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -28,8 +27,7 @@ type recordCluster struct {
 }
 
 func startRecordCluster(t *testing.T) *recordCluster {
-	c := &recordCluster{t: t, Cluster: kafkatest.StartCluster(t, 3,
-		kafkatest.Config("auto.create.topics.enable", "false"), kafkatest.Config("offsets.topic.num.partitions", "1"))}
+	c := &recordCluster{t: t, Cluster: testnode.StartCluster(t, 3, kafkatest.Config("offsets.topic.num.partitions", "1"))}
 	var err error
 	c.admin, err = client.NewAdmin(client.Properties{"bootstrap.servers": strings.Join(c.Addrs(), ",")})
 	c.must(err)
@@ -44,20 +42,11 @@ func (c *recordCluster) must(err error) {
 	}
 }
 
-func (c *recordCluster) await(what string, reached func() bool) {
-	c.t.Helper()
-	for deadline := time.Now().Add(time.Minute); !reached(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			c.t.Fatalf("timed out waiting for %s", what)
-		}
-	}
-}
-
 // awaitRecords waits until partition 0 of a topic has at least count records.
 func (c *recordCluster) awaitRecords(topic string, count int64) {
 	c.t.Helper()
 	p := client.TopicPartition{Topic: topic}
-	c.await("records in "+topic, func() bool {
+	testwait.Until(c.t, "records in "+topic, func() bool {
 		ends, err := c.admin.ListOffsets(c.t.Context(), client.LatestOffset, p)
 		return err == nil && ends[p] >= count
 	})
@@ -68,29 +57,15 @@ type runningTool struct {
 	c    *recordCluster
 	line string
 	exit chan int
-	mu   sync.Mutex
-	out  strings.Builder // guarded by mu
-}
-
-func (r *runningTool) Write(p []byte) (int, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.out.Write(p)
-}
-
-func (r *runningTool) output() string {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.out.String()
+	out  testwait.Log
 }
 
 func (c *recordCluster) start(run func([]string, tool.IO) int, stdin io.Reader, line string) *runningTool {
 	r := &runningTool{c: c, line: line, exit: make(chan int, 1)}
 	args := append([]string{"--bootstrap-server", strings.Join(c.Addrs(), ",")}, strings.Fields(line)...)
+	ctx := testwait.Context(c.t)
 	go func() {
-		ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
-		defer cancel()
-		r.exit <- run(args, tool.IO{Context: ctx, Stdin: stdin, Stdout: r, Stderr: r})
+		r.exit <- run(args, tool.IO{Context: ctx, Stdin: stdin, Stdout: &r.out, Stderr: &r.out})
 	}()
 	return r
 }
@@ -98,7 +73,7 @@ func (c *recordCluster) start(run func([]string, tool.IO) int, stdin io.Reader, 
 func (r *runningTool) expect(exit int, texts ...string) {
 	r.c.t.Helper()
 	got := <-r.exit
-	out := r.output()
+	out := r.out.String()
 	if got != exit || slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(out, text) }) {
 		r.c.t.Errorf("%s: exit %d, want %d and %q\n%s", r.line, got, exit, texts, out[max(len(out)-2000, 0):])
 	}
@@ -169,9 +144,9 @@ func recordToolsUseThePartitionsWithALeader(c *recordCluster) {
 	// The offsets topic needs three brokers, so a request for a coordinator creates it now.
 	_, err := c.admin.ListConsumerGroupOffsets(c.t.Context(), "first")
 	c.must(err)
-	c.await("the offsets topic", func() bool { return c.Leader("__consumer_offsets", 0) > 0 })
+	testwait.Until(c.t, "the offsets topic", func() bool { return c.Leader("__consumer_offsets", 0) > 0 })
 	c.must(c.Node(3).Stop())
-	c.await("the loss of the leader", func() bool { return c.Leader("t", 1) < 0 })
+	testwait.Until(c.t, "the loss of the leader", func() bool { return c.Leader("t", 1) < 0 })
 	c.start(console.Producer, strings.NewReader("a\n"), "--topic t"+patientProducer).expect(0)
 	c.start(perf.Producer, nil, "--topic t --num-records 2 --throughput -1 --payload-monotonic").expect(0, "2 records sent")
 	c.start(verifiable.Producer, nil, "--topic t --max-messages 2 --value-prefix 7").expect(0, `"acked":2`)
@@ -202,7 +177,7 @@ func recordToolsFollowARecreatedTopic(c *recordCluster) {
 	_, err := io.WriteString(typing, "old-0\nold-1\n")
 	c.must(err)
 	for _, r := range readers {
-		c.await("the old records", func() bool { return strings.Contains(r.output(), "old-1") })
+		r.out.Await(c.t, "old-1")
 	}
 	c.must(c.admin.DeleteTopics(c.t.Context(), "t"))
 	c.must(c.admin.CreateTopics(c.t.Context(), topic))

@@ -23,6 +23,7 @@ import (
 	"barnabas/internal/cli/tools/verifiable"
 	"barnabas/internal/cli/tooltest"
 	"barnabas/internal/cli/tooltest/groupscript"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -56,12 +57,13 @@ func TestShareAndStreamsToolsPrintWhatApachesPrint(t *testing.T) {
 // startScriptNode starts a node for package groupscript that ends with the test, and returns its address.
 func startScriptNode(t *testing.T) string {
 	t.Helper()
-	var options []kafkatest.Option
+	// As in the recordings, the broker creates topics automatically, so a tool that creates one by mistake is noticed.
+	options := []kafkatest.Option{testnode.AutoCreateTopics()}
 	for _, property := range groupscript.Properties() {
 		key, value, _ := strings.Cut(property, "=")
 		options = append(options, kafkatest.Config(key, value))
 	}
-	return kafkatest.Start(t, options...).Addr()
+	return testnode.Start(t, options...).Addr()
 }
 
 // groupNode runs tools against one node.

@@ -3,6 +3,7 @@ package tools
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,11 +12,11 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tools/cluster"
 	"barnabas/internal/cli/tools/configs"
@@ -24,10 +25,9 @@ import (
 	"barnabas/internal/cli/tools/reassign"
 	"barnabas/internal/cli/tools/topics"
 	"barnabas/internal/cli/tooltest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
-
-const clusterPatience = time.Minute
 
 // transcriptStep is a line of testdata/three_nodes.txt with the output that follows it.
 type transcriptStep struct {
@@ -65,14 +65,15 @@ type transcriptCluster struct {
 }
 
 func startTranscriptCluster(t *testing.T) *transcriptCluster {
-	opts := []kafkatest.Option{kafkatest.Config("auto.leader.rebalance.enable", "false"), kafkatest.Config("min.insync.replicas", "1"),
+	// As in the recording, the brokers create topics automatically, so a tool that creates one by mistake is noticed.
+	opts := []kafkatest.Option{testnode.AutoCreateTopics(), kafkatest.Config("auto.leader.rebalance.enable", "false"), kafkatest.Config("min.insync.replicas", "1"),
 		kafkatest.Config("replica.fetch.max.bytes", "16384"), kafkatest.NodeConfig(1, "broker.rack", "rack1"), kafkatest.NodeConfig(2, "broker.rack", "rack2")}
 	var pairs []string
 	for id := 1; id <= 3; id++ {
 		opts = append(opts, kafkatest.NodeConfig(id, "log.dirs", fmt.Sprintf("/n%d/a,/n%[1]d/b", id)))
 		pairs = append(pairs, fmt.Sprintf("{dir%da}", id), fmt.Sprintf("/n%d/a", id), fmt.Sprintf("{dir%db}", id), fmt.Sprintf("/n%d/b", id))
 	}
-	c := &transcriptCluster{Cluster: kafkatest.StartCluster(t, 3, opts...), t: t, file: filepath.Join(t.TempDir(), "input.json")}
+	c := &transcriptCluster{Cluster: testnode.StartCluster(t, 3, opts...), t: t, file: filepath.Join(t.TempDir(), "input.json")}
 	stdout, stderr, _ := tooltest.Call(quorum.MetadataQuorum, "--bootstrap-server", c.Node(1).Addr(), "describe", "--status", "-o", "json")
 	var quorum quorum.QuorumState
 	if err := json.Unmarshal([]byte(stdout), &quorum); err != nil {
@@ -166,15 +167,13 @@ func (c *transcriptCluster) awaitMetadata(marker int) {
 	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeClientMetrics, ResourceName: "marker"}}
 	isMarker := func(c kmsg.DescribeConfigsResponseResourceConfig) bool { return c.Value != nil && *c.Value == value }
 	for _, id := range c.running {
-		for deadline := time.Now().Add(clusterPatience); ; time.Sleep(time.Millisecond) {
+		testwait.NoError(c.t, fmt.Sprint("the metadata of broker ", id), func() error {
 			resp, err := d.Conn.Node(ctx, id, req)
-			if err == nil && slices.ContainsFunc(resp.(*kmsg.DescribeConfigsResponse).Resources[0].Configs, isMarker) {
-				break
+			if err == nil && !slices.ContainsFunc(resp.(*kmsg.DescribeConfigsResponse).Resources[0].Configs, isMarker) {
+				return errors.New("the broker has not applied the marker")
 			}
-			if time.Now().After(deadline) {
-				c.t.Fatalf("broker %d has not applied the metadata: %v", id, err)
-			}
-		}
+			return err
+		})
 	}
 }
 
@@ -198,21 +197,23 @@ func TestToolsOnThreeNodes(t *testing.T) {
 			continue
 		}
 		want := normalize(c.placeholders.Replace(step.want))
-		for deadline := time.Now().Add(clusterPatience); ; time.Sleep(10 * time.Millisecond) {
-			got := c.run(step.words[1:])
-			if normalize(got) == want {
-				break
+		compare := func() error {
+			if got := c.run(step.words[1:]); normalize(got) != want {
+				return fmt.Errorf("line %d: %s\n%swant\n%s", step.line, strings.Join(step.words, " "), got, want)
 			}
-			if step.words[0] == "$" || time.Now().After(deadline) {
-				t.Fatalf("line %d: %s\n%swant\n%s", step.line, strings.Join(step.words, " "), got, want)
-			}
+			return nil
+		}
+		if step.words[0] != "$" {
+			testwait.NoError(t, "the recorded output", compare)
+		} else if err := compare(); err != nil {
+			t.Fatal(err)
 		}
 	}
 }
 
 func TestReplicaVerificationReadsFollowersAndReportsOneThatIsDown(t *testing.T) {
 	t.Parallel()
-	c := kafkatest.StartCluster(t, 3, kafkatest.Topic("t", 1))
+	c := testnode.StartCluster(t, 3, kafkatest.Topic("t", 1))
 	produce := func() {
 		if _, stderr, exit := tooltest.Call(perf.Producer, "--bootstrap-server", strings.Join(c.Addrs(), ","), "--topic", "t", "--num-records", "50", "--record-size", "1000", "--throughput", "-1"); exit != 0 {
 			t.Fatal(stderr)
@@ -220,7 +221,7 @@ func TestReplicaVerificationReadsFollowersAndReportsOneThatIsDown(t *testing.T) 
 	}
 	verify := func(wantStdout, wantStderr string) {
 		t.Helper()
-		ctx, cancel := context.WithTimeout(t.Context(), clusterPatience)
+		ctx, cancel := context.WithCancel(testwait.Context(t))
 		defer cancel()
 		stdout := tooltest.Watch(wantStdout)
 		stderr := &strings.Builder{}

@@ -9,13 +9,15 @@ import (
 	"barnabas/internal/cli/tools/console"
 	"barnabas/internal/cli/tools/perf"
 	"barnabas/internal/cli/tooltest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 // TestTransactionalToolsEnd: on a cluster that cannot keep transactions, too.
 func TestTransactionalToolsEnd(t *testing.T) {
 	load := "--topic a --num-records 50 --record-size 10 --throughput -1 --transactional-id x --transaction-duration-ms 1 --command-property max.block.ms="
-	able, unable := kafkatest.Start(t, kafkatest.Topic("a", 1)), kafkatest.Start(t, kafkatest.Topic("a", 1), kafkatest.Config("transaction.state.log.replication.factor", "3"))
+	able := testnode.Start(t, kafkatest.Topic("a", 1))
+	unable := testnode.Start(t, kafkatest.Topic("a", 1), kafkatest.Config("transaction.state.log.replication.factor", "3"))
 	for _, c := range []struct {
 		node *kafkatest.Node
 		tool func([]string, tool.IO) int

@@ -9,19 +9,20 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tools/groups"
 	"barnabas/internal/cli/tools/topics"
 	"barnabas/internal/cli/tools/transactions"
 	"barnabas/internal/cli/tooltest"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 )
 
 // TestToolsWaitForABrokerThatStarts: a script starts a broker and creates a topic right
 // after.
 func TestToolsWaitForABrokerThatStarts(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t)
+	node := testnode.Start(t)
 	if err := node.Stop(); err != nil {
 		t.Fatal(err)
 	}
@@ -97,11 +98,7 @@ func TestToolsWaitAsLongAsTheyAreTold(t *testing.T) {
 	go func() {
 		exit <- topics.Topics([]string{"--bootstrap-server", l.Addr().String(), "--list"}, tool.IO{Context: ctx, Stdin: strings.NewReader(""), Stdout: io.Discard, Stderr: stderr})
 	}()
-	<-stderr.Seen
+	testwait.Receive(t, "the warning", stderr.Seen)
 	interrupt()
-	select {
-	case <-exit:
-	case <-time.After(30 * time.Second):
-		t.Error("goes on after Ctrl-C")
-	}
+	testwait.Receive(t, "the end after Ctrl-C", exit)
 }

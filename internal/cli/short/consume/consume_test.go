@@ -12,9 +12,11 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/short/consume"
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -38,8 +40,16 @@ type cluster struct {
 }
 
 func start(t *testing.T, partitions int, configs ...string) cluster {
+	return connect(t, testnode.Start(t, kafkatest.Topic("t", partitions, configs...), kafkatest.Config("log.cleaner.backoff.ms", "10")))
+}
+
+// startWithAutoCreation is for the tests in which the command must not create a missing topic.
+func startWithAutoCreation(t *testing.T) cluster {
+	return connect(t, testnode.Start(t, kafkatest.Topic("t", 1), testnode.AutoCreateTopics()))
+}
+
+func connect(t *testing.T, node *kafkatest.Node) cluster {
 	t.Setenv("BARNABAS_CONFIG_DIR", t.TempDir())
-	node := kafkatest.Start(t, kafkatest.Topic("t", partitions, append(configs, "retention.ms=-1")...), kafkatest.Config("log.cleaner.backoff.ms", "10"))
 	c := cluster{T: t, address: node.Addr()}
 	c.producer = c.newProducer(client.Properties{})
 	c.admin = must(client.NewAdmin(client.Properties{"bootstrap.servers": c.address}))
@@ -66,8 +76,7 @@ func (c cluster) runTo(ctx context.Context, out io.Writer, args ...string) (stde
 
 // run ends a command that does not end by itself, so that it fails.
 func (c cluster) run(args ...string) (stdout, stderr string, exit int) {
-	ctx, cancel := context.WithTimeout(c.Context(), 30*time.Second)
-	defer cancel()
+	ctx := testwait.Context(c.T)
 	var out strings.Builder
 	stderr, exit = c.runTo(ctx, &out, args...)
 	return out.String(), stderr, exit
@@ -139,12 +148,11 @@ func TestLastReachesAcrossCompactedOffsets(t *testing.T) {
 		send([]byte("changing"), []byte("old"))
 	}
 	// Each round rolls the segment. The cleaner removes all but the newest values of the changing key.
-	for {
+	testwait.Until(t, "the compaction", func() bool {
 		send([]byte("changing"), []byte("new"))
-		if stdout, _, _ := c.run("t"); !strings.Contains(stdout, "old") {
-			break
-		}
-	}
+		stdout, _, _ := c.run("t")
+		return !strings.Contains(stdout, "old")
+	})
 	c.expect("kept", "--last", "1", "--filter", `value != "new"`)
 	stdout, _, _ := c.run("t", "--last", "30")
 	if !strings.HasPrefix(stdout, "kept\nnew\n") {
@@ -156,8 +164,7 @@ func TestFollowingPrintsNewRecordsAndNewPartitions(t *testing.T) {
 	c := start(t, 1)
 	c.write(0, 1, "older")
 	c.write(0, 2, "old")
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
+	ctx := testwait.Context(t)
 	reader, writer := io.Pipe()
 	go func() {
 		stderr, _ := c.runTo(ctx, writer, "t", "--last", "1", "-f", "-n", "3")
@@ -203,16 +210,16 @@ func TestReadingEndsWhereTheTopicEndedAtTheStart(t *testing.T) {
 }
 
 func TestFollowingEndsWhenTheTopicIsDeleted(t *testing.T) {
-	c := start(t, 1)
+	c := startWithAutoCreation(t)
 	c.write(0, 1, "a")
 	exits := make(chan int, 1)
 	go func() {
 		_, _, exit := c.run("t", "-f", "-g", "g")
 		exits <- exit
 	}()
-	for len(exits) == 0 && len(must(c.admin.ListConsumerGroupOffsets(t.Context(), "g"))) == 0 {
-		time.Sleep(10 * time.Millisecond)
-	}
+	testwait.Until(t, "a commit", func() bool {
+		return len(exits) > 0 || len(must(c.admin.ListConsumerGroupOffsets(t.Context(), "g"))) > 0
+	})
 	check(c.admin.DeleteTopics(t.Context(), "t"))
 	if exit := <-exits; exit != short.ExitNotFound {
 		t.Errorf("exit %d", exit)
@@ -232,13 +239,12 @@ func (c *canceler) Write(p []byte) (int, error) {
 
 func TestAPartitionWithoutALeaderIsNamed(t *testing.T) {
 	t.Setenv("BARNABAS_CONFIG_DIR", t.TempDir())
-	nodes := kafkatest.StartCluster(t, 3)
+	nodes := testnode.StartCluster(t, 3)
 	admin := must(client.NewAdmin(client.Properties{"bootstrap.servers": nodes.Node(1).Addr()}))
 	defer func() { check(admin.Close()) }()
 	check(admin.CreateTopics(t.Context(), client.NewTopic{Name: "t", Assignments: [][]int32{{3}}}))
 	check(nodes.Node(3).Stop())
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
+	ctx := testwait.Context(t)
 	stderr := &canceler{}
 	for ctx.Err() == nil && !strings.Contains(stderr.String(), "Partition 0 has no leader") {
 		attempt, end := context.WithTimeout(ctx, 5*time.Second) // node 1 may not know yet
@@ -271,7 +277,7 @@ func TestAGroupCommitsOnlyWhatWasPrinted(t *testing.T) {
 }
 
 func TestProblemsAreReported(t *testing.T) {
-	c := start(t, 1)
+	c := startWithAutoCreation(t)
 	c.write(0, 1, "\x00\x00\x00\x00\x01a")
 	c.write(0, 1, "\u009b2J\n")
 	if stderr := c.expect(`000000000161 \u009B2J\n`); !strings.Contains(stderr, "Offset 0 of partition 0 is not decoded") {

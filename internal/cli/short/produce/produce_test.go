@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/short/consume"
 	"barnabas/internal/cli/short/produce"
@@ -24,6 +25,7 @@ import (
 	"barnabas/internal/formats/registryclient"
 	"barnabas/internal/formats/schemas"
 	"barnabas/internal/services/registry/registrytest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -52,7 +54,8 @@ type cluster struct {
 func start(t *testing.T, configs ...string) cluster {
 	t.Setenv("BARNABAS_CONFIG_DIR", t.TempDir())
 	configs = append(configs, "retention.ms=-1")
-	node := kafkatest.Start(t, kafkatest.Topic("t", 1, configs...), kafkatest.Topic("copy", 1, configs...))
+	// The command must refuse a missing topic even if the broker would create it.
+	node := testnode.Start(t, kafkatest.Topic("t", 1, configs...), kafkatest.Topic("copy", 1, configs...), testnode.AutoCreateTopics())
 	url, _ := registrytest.Start(t, node.Addr())
 	return cluster{T: t, address: node.Addr(), registry: url}
 }
@@ -95,8 +98,9 @@ func (c cluster) read(topic string, count int) (all []client.ProducerRecord) {
 	consumer := must(client.NewConsumer(client.Properties{"bootstrap.servers": c.address, "auto.offset.reset": "earliest", "fetch.max.wait.ms": "10"}))
 	defer func() { check(consumer.Close()) }()
 	check(consumer.Assign(client.TopicPartition{Topic: topic}))
+	ctx := testwait.Context(c.T)
 	for len(all) < count {
-		for r := range must(consumer.Poll(c.Context())).All() {
+		for r := range must(consumer.Poll(ctx)).All() {
 			all = append(all, client.ProducerRecord{Key: r.Key, Value: r.Value, Headers: r.Headers, Timestamp: r.Timestamp})
 		}
 	}
@@ -212,9 +216,10 @@ func TestLinesThatDoNotSuitTheTopicGetAWarning(t *testing.T) {
 	admin := must(client.NewAdmin(client.Properties{"bootstrap.servers": c.address}))
 	defer func() { check(admin.Close()) }()
 	check(admin.AlterConfigs(t.Context(), client.TopicConfigs("t"), client.Set("retention.ms", "86400000")))
-	for !slices.ContainsFunc(must(admin.DescribeConfigs(t.Context(), client.TopicConfigs("t"))), func(e client.ConfigEntry) bool { return e.Name == "retention.ms" && !strings.HasPrefix(e.Value, "-") }) {
-		time.Sleep(10 * time.Millisecond)
-	}
+	testwait.Until(t, "the limited retention", func() bool {
+		entries := must(admin.DescribeConfigs(t.Context(), client.TopicConfigs("t")))
+		return slices.ContainsFunc(entries, func(e client.ConfigEntry) bool { return e.Name == "retention.ms" && !strings.HasPrefix(e.Value, "-") })
+	})
 	c.register("t-value", schemas.Avro, `"int"`)
 	for _, test := range []struct{ input, args, warning string }{
 		{input: `{"value":1,"timestamp":1000}`, args: "t", warning: "add --now"},

@@ -4,11 +4,13 @@ import (
 	"testing"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/short"
+	"barnabas/internal/testnode"
 )
 
 func TestAGroupIsMovedOnlyWhereTheCommandLineSays(t *testing.T) {
-	s := start(t)
+	s := start(t, testnode.AutoCreateTopics()) // no command may create a missing topic
 	s.stage.Act("topic d1 10 10", "topic d2 5", "commit d d1 4 6", "commit d d2 5", "commit d-other d1 1")
 	const untouched = "d1 0 4 10 6 - d1 1 6 10 4 - d2 0 5 5 0 -"
 	s.expect(0, "group describe d", "Type classic State Empty", "Lag 10", untouched)
@@ -69,8 +71,9 @@ func TestNamesOfMembersReachNoTerminalAsControlCodes(t *testing.T) {
 	if err := consumer.Subscribe([]string{"f"}, client.RebalanceListener{}); err != nil {
 		t.Fatal(err)
 	}
+	ctx := testwait.Context(t)
 	for records := 0; records == 0; {
-		polled, err := consumer.Poll(t.Context())
+		polled, err := consumer.Poll(ctx)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -4,13 +4,14 @@ import (
 	"bytes"
 	"cmp"
 	"flag"
+	"fmt"
 	"os"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"barnabas/internal/base/testrun"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/profile"
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/short/acl"
@@ -21,6 +22,7 @@ import (
 	"barnabas/internal/cli/tooltest/groupscript"
 	"barnabas/internal/config"
 	"barnabas/internal/security/credentials/jaas"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -52,12 +54,12 @@ type session struct {
 	run     func(short.Command, []string, tool.IO) int
 }
 
-func start(t *testing.T) session {
+func start(t *testing.T, options ...kafkatest.Option) session {
 	t.Parallel()
 	address := *apache
 	if address == "" {
-		address = kafkatest.Start(t, kafkatest.Config("group.streams.initial.rebalance.delay.ms", "0"), kafkatest.Config("group.streams.assignment.interval.ms", "0"),
-			kafkatest.Config("group.share.assignment.interval.ms", "0")).Addr()
+		address = testnode.Start(t, append(options, kafkatest.Config("group.streams.initial.rebalance.delay.ms", "0"), kafkatest.Config("group.streams.assignment.interval.ms", "0"),
+			kafkatest.Config("group.share.assignment.interval.ms", "0"))...).Addr()
 	}
 	return session{t: t, address: address, stage: groupscript.NewStage(t, address), run: short.Run}
 }
@@ -66,7 +68,7 @@ func startSecured(t *testing.T) session {
 	t.Parallel()
 	address := *apacheSASL
 	if address == "" {
-		address = kafkatest.Start(t,
+		address = testnode.Start(t,
 			kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
 			kafkatest.Config("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512"),
 			kafkatest.Config("listener.name.plaintext.plain.sasl.jaas.config", jaas.PlainModule+" required username=admin password=p user_admin=p;"),
@@ -129,11 +131,12 @@ func (s session) expect(exit int, line string, texts ...string) {
 // await is expect for what a broker shows a moment after the controller has changed it.
 func (s session) await(exit int, line string, texts ...string) {
 	s.t.Helper()
-	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
-		if output, got := s.call(line); got == exit && matches(output, texts) {
-			s.t.Logf("$ %s\n%s", line, output)
-			return
+	testwait.NoError(s.t, line, func() error {
+		output, got := s.call(line)
+		if got != exit || !matches(output, texts) {
+			return fmt.Errorf("exit %d, want %d and %q\n%s", got, exit, texts, output)
 		}
-	}
-	s.expect(exit, line, texts...)
+		s.t.Logf("$ %s\n%s", line, output)
+		return nil
+	})
 }

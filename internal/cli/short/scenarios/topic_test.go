@@ -4,10 +4,11 @@ import (
 	"testing"
 
 	"barnabas/internal/cli/short"
+	"barnabas/internal/testnode"
 )
 
 func TestTopicsAreCreatedListedAndDescribed(t *testing.T) {
-	s := start(t)
+	s := start(t, testnode.AutoCreateTopics()) // no command may create a missing topic
 	s.expect(0, "topic create a1 a2 _a3 -p 2 -r 1 -c cleanup.policy=compact,delete", "a1 created a2 created")
 	s.expect(0, "topic list _?a[0-9]", "TOPIC PARTITIONS REPLICAS a1 2 1 a2 2 1", "!_a3")
 	s.expect(0, "topic list _a3 -i -o json", `[ { "name": "_a3", "internal": true, "partitionCount": 2, "replicationFactor": 1 } ]`)
@@ -27,7 +28,7 @@ func TestTopicsAreCreatedListedAndDescribed(t *testing.T) {
 }
 
 func TestOnlyAnAlterThatCanDeleteRecordsAsks(t *testing.T) {
-	s := start(t)
+	s := start(t, testnode.AutoCreateTopics()) // no command may create a missing topic
 	s.expect(0, "topic create b -c retention.ms=5000000", "created")
 	s.expect(0, "topic alter b -s retention.ms=6000000 -s max.message.bytes=2000 -p 3", "b altered", "!This will")
 	s.await(0, "topic describe b", "Partitions 3", "retention.ms 6000000", "max.message.bytes 2000")
@@ -47,7 +48,7 @@ func TestOnlyAnAlterThatCanDeleteRecordsAsks(t *testing.T) {
 }
 
 func TestTopicsAreDeletedOnlyWhenAllExistAndTheUserAgrees(t *testing.T) {
-	s := start(t)
+	s := start(t, testnode.AutoCreateTopics()) // no command may create a missing topic
 	s.stage.Act("topic c1 3 4", "topic c2 0", "topic c22 0", "topic _c3 0", "commit c-group c1 1")
 	s.expect(short.ExitNotConfirmed, "topic delete c1 c2", "delete 2 topics on "+s.address, "c1 (2 partitions, up to 7 records) c2 (1 partition, no records)")
 	s.typing("\n").expect(short.ExitNotConfirmed, "topic delete c1")

@@ -11,13 +11,13 @@ import (
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tooltest"
 	"barnabas/internal/services/registry/registrytest"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 )
 
 func TestSchemasAreRegisteredCheckedAndShown(t *testing.T) {
 	t.Setenv("BARNABAS_CONFIG_DIR", t.TempDir())
 	t.Chdir(t.TempDir())
-	url, _ := registrytest.Start(t, kafkatest.Start(t).Addr())
+	url, _ := registrytest.Start(t, testnode.Start(t).Addr())
 	const order = `{"type":"record","name":"Order","doc":"` + "\u009b" + `","fields":[{"name":"id","type":"long"}`
 	for name, text := range map[string]string{
 		"v1.avsc":      order + "]}\n",

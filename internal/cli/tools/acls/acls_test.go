@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/config"
 	"barnabas/kafkatest"
 
+	"barnabas/internal/testnode"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -33,7 +34,7 @@ func on(t *testing.T, target string) func(stdin, line string) (stdout, stderr st
 }
 
 func TestRemoveAsksAndNeverRemovesMoreThanItNames(t *testing.T) {
-	run := on(t, "--bootstrap-server "+kafkatest.Start(t, secured()...).Addr())
+	run := on(t, "--bootstrap-server "+testnode.Start(t, secured()...).Addr())
 	run("", "--add --allow-principal User:a --operation read --operation write --topic t")
 	for _, c := range []struct {
 		stdin, line, says string
@@ -56,7 +57,7 @@ func TestRemoveAsksAndNeverRemovesMoreThanItNames(t *testing.T) {
 }
 
 func TestThroughEveryControllerAsJSON(t *testing.T) {
-	cluster := kafkatest.StartCluster(t, 3, secured()...)
+	cluster := testnode.StartCluster(t, 3, secured()...)
 	var run func(stdin, line string) (string, string, int)
 	client, err := kgo.NewClient(kgo.SeedBrokers(cluster.Addrs()...))
 	if err != nil {
@@ -83,7 +84,7 @@ func TestThroughEveryControllerAsJSON(t *testing.T) {
 }
 
 func TestWithoutAnAuthorizer(t *testing.T) {
-	run := on(t, "--bootstrap-server "+kafkatest.Start(t).Addr())
+	run := on(t, "--bootstrap-server "+testnode.Start(t).Addr())
 	for _, line := range []string{"--list", "--remove --topic t --force"} {
 		if stdout, stderr, exit := run("", line); exit != 1 || !strings.Contains(stdout, "SecurityDisabledException: No Authorizer is configured") || !strings.Contains(stderr, "authorizer.class.name") {
 			t.Errorf("%s: exit %d\n%s%s", line, exit, stdout, stderr)

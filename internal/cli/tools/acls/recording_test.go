@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"barnabas/internal/cli/tool"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 )
 
 var classPath = flag.String("record", "", "rewrite testdata/apache.txt with Apache Kafka's tool, which is on this class path")
@@ -36,7 +36,7 @@ func unordered(text string) []string {
 
 func TestOutputEqualsApacheKafkas(t *testing.T) {
 	if *classPath != "" {
-		out, err := exec.Command("java", "-XX:TieredStopAtLevel=1", "-cp", *classPath, "testdata/Record.java", "testdata/commands.txt", kafkatest.Start(t, secured()...).Addr()).Output()
+		out, err := exec.Command("java", "-XX:TieredStopAtLevel=1", "-cp", *classPath, "testdata/Record.java", "testdata/commands.txt", testnode.Start(t, secured()...).Addr()).Output()
 		if err == nil {
 			err = os.WriteFile("testdata/apache.txt", out, 0o644)
 		}
@@ -48,7 +48,7 @@ func TestOutputEqualsApacheKafkas(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	run := on(t, "--bootstrap-server "+kafkatest.Start(t, secured()...).Addr())
+	run := on(t, "--bootstrap-server "+testnode.Start(t, secured()...).Addr())
 	for _, section := range regexp.MustCompile(`(?m)^\$ `).Split(string(recorded), -1)[1:] {
 		line, want, _ := strings.Cut(section, "\n")
 		got, stderr, exit := run("", line)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tooltest"
 	"barnabas/internal/clientkit/backup"
@@ -22,6 +23,7 @@ import (
 	"barnabas/internal/objectstore"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/remotelog/bucket"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -58,7 +60,7 @@ func TestGoodGenerationsAreNotRotatedAway(t *testing.T) {
 	group := topicACL("ALLOW", "bob", "LITERAL", "private")
 	group.ResourceType = "GROUP"
 	s.createACLs(group, topicACL("ALLOW", "bob", "PREFIXED", "sec"), topicACL("ALLOW", "bob", "LITERAL", kafka.ConsumerOffsetsTopic))
-	await(t, "the ACLs", func() bool { return len(must(s.Admin.DescribeACLs(t.Context(), client.ACLFilter{}))) == 3 })
+	testwait.Until(t, "the ACLs", func() bool { return len(must(s.Admin.DescribeACLs(t.Context(), client.ACLFilter{}))) == 3 })
 	p := s.producer(nil)
 	for range 12 {
 		s.send(p, "public", "a")
@@ -179,7 +181,7 @@ func TestATopicThatLosesItsProtectionChangesTheExitCode(t *testing.T) {
 	s.send(p, "former", "a")
 	s.run("backup", 0)
 	check(t, s.Admin.AlterConfigs(t.Context(), client.TopicConfigs("former"), client.Set("cleanup.policy", "delete")))
-	await(t, "the configuration", func() bool { return s.configOf("former")["cleanup.policy"] == "delete" })
+	testwait.Until(t, "the configuration", func() bool { return s.configOf("former")["cleanup.policy"] == "delete" })
 	s.run("backup", 2, "Not protected: the records of former")
 	s.run("backup", 0, "Not protected: the records of former")
 
@@ -187,7 +189,7 @@ func TestATopicThatLosesItsProtectionChangesTheExitCode(t *testing.T) {
 	acls := []client.ACL{topicACL("ALLOW", "ANONYMOUS", "LITERAL", "table"), topicACL("DENY", "ANONYMOUS", "LITERAL", "table")}
 	acls[0].Operation = "ALL"
 	s.createACLs(acls...)
-	await(t, "the ACLs", func() bool { return len(must(s.Admin.DescribeACLs(t.Context(), client.ACLFilter{}))) == 2 })
+	testwait.Until(t, "the ACLs", func() bool { return len(must(s.Admin.DescribeACLs(t.Context(), client.ACLFilter{}))) == 2 })
 	for range 2 {
 		s.run("backup", 2, "INCOMPLETE", "table")
 	}
@@ -266,7 +268,7 @@ func TestRepeatedBackupsSurviveOutages(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "store")
 	check(t, os.Mkdir(dir, 0o700))
-	node := kafkatest.Start(t, kafkatest.Tiered(dir), kafkatest.Topic("t", 1))
+	node := testnode.Start(t, kafkatest.Tiered(dir), kafkatest.Topic("t", 1))
 	properties := storeConfig(t, dir, "default.api.timeout.ms=1000", "request.timeout.ms=1000")
 	written := &counter{text: "Wrote generation"}
 	failed := &counter{text: "will be repeated"}
@@ -282,12 +284,12 @@ func TestRepeatedBackupsSurviveOutages(t *testing.T) {
 	next := func(c *counter) {
 		before := c.Load()
 		p.send(p.producer(nil), "t", "a")
-		await(t, c.text, func() bool { return c.Load() > before })
+		testwait.Until(t, c.text, func() bool { return c.Load() > before })
 	}
 	next(written)
 	before := failed.Load()
 	check(t, node.Stop())
-	await(t, failed.text, func() bool { return failed.Load() > before })
+	testwait.Until(t, failed.text, func() bool { return failed.Load() > before })
 	check(t, node.Restart())
 	next(written)
 	check(t, os.Rename(dir, dir+".away"))
@@ -295,7 +297,7 @@ func TestRepeatedBackupsSurviveOutages(t *testing.T) {
 	check(t, errors.Join(os.RemoveAll(dir), os.Rename(dir+".away", dir)))
 	next(written)
 	cancel()
-	if code := <-exit; code != 0 {
+	if code := testwait.Receive(t, "the end of the command", exit); code != 0 {
 		t.Errorf("exit code %d", code)
 	}
 }
@@ -305,7 +307,7 @@ func TestDisabledUploadsAreNamed(t *testing.T) {
 	old := startSite(t)
 	old.fill("logs")
 	check(t, old.Admin.AlterConfigs(t.Context(), client.TopicConfigs("logs"), client.Set("remote.log.copy.disable", "true")))
-	await(t, "the configuration", func() bool { return old.configOf("logs")["remote.log.copy.disable"] == "true" })
+	testwait.Until(t, "the configuration", func() bool { return old.configOf("logs")["remote.log.copy.disable"] == "true" })
 	old.run("backup", 0, "Not protected: the new records of logs: remote.log.copy.disable=true")
 	startSite(t).run("restore --from "+old.config, 2, "logs is restored only up to its last upload", "remote.log.copy.disable=true")
 }

@@ -11,15 +11,16 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tooltest"
 	"barnabas/internal/clientkit/backup/inspect"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/remotelog"
 	"barnabas/internal/remotelog/bucket"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -40,15 +41,6 @@ func check(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-func await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out: %s", what)
-		}
 	}
 }
 
@@ -73,7 +65,7 @@ func startSite(t *testing.T, options ...kafkatest.Option) *site {
 }
 
 func startSiteIn(t *testing.T, dir string, options ...kafkatest.Option) *site {
-	return connect(t, kafkatest.Start(t, append(options, kafkatest.Tiered(dir))...), dir)
+	return connect(t, testnode.Start(t, append(options, kafkatest.Tiered(dir))...), dir)
 }
 
 func connect(t *testing.T, node *kafkatest.Node, dir string) *site {
@@ -145,7 +137,7 @@ func (s *site) awaitUpload(topic string, end kafka.Offset) (segments []remotelog
 	s.t.Helper()
 	var catalog inspect.Catalog
 	id := must(s.Topic(s.t.Context(), topic)).Partition(0)
-	await(s.t, "the upload of "+topic, func() bool {
+	testwait.Until(s.t, "the upload of "+topic, func() bool {
 		check(s.t, catalog.CatchUp(s.t.Context(), s.Cluster))
 		segments = catalog.All(id)
 		return len(segments) > 0 && segments[len(segments)-1].Last+1 >= end && catalog.Finished(segments[len(segments)-1])

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/clientkit/groupadmin"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/kafkatest"
@@ -29,7 +30,7 @@ func startGroupSite(t *testing.T, options ...kafkatest.Option) *site {
 
 func (s *site) setStart(group, topic string, offset int64) {
 	s.t.Helper()
-	await(s.t, "the start offset", func() bool {
+	testwait.Until(s.t, "the start offset", func() bool {
 		err := groupadmin.AlterShareOffsets(s.t.Context(), s.Conn, group, map[client.TopicPartition]int64{{Topic: topic}: offset})
 		if !errors.Is(err, client.ErrUnknownTopic) {
 			check(s.t, err)
@@ -58,8 +59,9 @@ func (s *site) take(group, topic string, n int) (*client.ShareConsumer, []*clien
 	consumer := must(client.NewShareConsumer(client.Properties{"bootstrap.servers": s.node.Addr(), "group.id": group, "fetch.max.wait.ms": "20"}))
 	check(s.t, consumer.Subscribe([]string{topic}))
 	var records []*client.ShareRecord
+	ctx := testwait.Context(s.t)
 	for len(records) < n {
-		records = append(records, must(consumer.Poll(s.t.Context()))...)
+		records = append(records, must(consumer.Poll(ctx))...)
 	}
 	return consumer, records
 }
@@ -73,7 +75,7 @@ func TestShareGroupsComeBack(t *testing.T) {
 	old.create("dlq.jobs", 1, "errors.deadletterqueue.group.enable=true")
 	old.send(old.producer(nil), "table", "deleted", "a", "b")
 	check(t, old.Admin.AlterConfigs(ctx, client.TopicConfigs("table"), client.Set("cleanup.policy", "compact,delete")))
-	await(t, "the deletion", func() bool {
+	testwait.Until(t, "the deletion", func() bool {
 		_, err := old.Admin.DeleteRecords(ctx, map[client.TopicPartition]int64{{Topic: "table"}: 1})
 		return err == nil
 	})
@@ -138,7 +140,7 @@ func TestShareOffsetsWaitForTheTarget(t *testing.T) {
 	s.run(command, 1, "has not enabled share groups", "--feature share.version=2", "nothing was changed")
 	s.run(command+" --topic jobs --as skipped --skip-offsets", 2)
 	check(t, s.Admin.UpdateFeatures(ctx, client.Upgrade, map[string]int16{kafka.FeatureShare: 2}))
-	await(t, "the feature", func() bool {
+	testwait.Until(t, "the feature", func() bool {
 		_, err := groupadmin.DescribeShareOffsets(ctx, s.Conn, "busy")
 		return err == nil
 	})
@@ -170,10 +172,10 @@ func TestShareOffsetsNeedPermissions(t *testing.T) {
 	old.create("jobs", 1)
 	old.setStart("workers", "jobs", 0)
 	old.createACLs(groupACL("ALLOW", "DESCRIBE"), groupACL("ALLOW", "DESCRIBE_CONFIGS"))
-	await(t, "the ACLs", func() bool { return len(must(old.Admin.DescribeACLs(t.Context(), client.ACLFilter{}))) == 2 })
+	testwait.Until(t, "the ACLs", func() bool { return len(must(old.Admin.DescribeACLs(t.Context(), client.ACLFilter{}))) == 2 })
 	old.run("backup", 0)
 	old.createACLs(groupACL("DENY", "DESCRIBE"))
-	await(t, "the denial", func() bool {
+	testwait.Until(t, "the denial", func() bool {
 		_, err := groupadmin.DescribeShareOffsets(t.Context(), old.Conn, "workers")
 		return errors.Is(err, kerr.GroupAuthorizationFailed)
 	})
@@ -183,7 +185,7 @@ func TestShareOffsetsNeedPermissions(t *testing.T) {
 	command := "restore --execute --generation 1 --from " + old.config
 	s.run(command, 1, "the offsets of share group workers", "authorization failed")
 	s.createACLs(groupACL("ALLOW", "READ"))
-	await(t, "the ACL", func() bool { return len(must(s.Admin.DescribeACLs(t.Context(), client.ACLFilter{}))) == 3 })
+	testwait.Until(t, "the ACL", func() bool { return len(must(s.Admin.DescribeACLs(t.Context(), client.ACLFilter{}))) == 3 })
 	s.run(command, 0)
 	s.wantStarts("workers", "jobs-0:0")
 }
@@ -202,7 +204,7 @@ func (s *site) joinStreams(group, topic string) (epoch int32) {
 		{SubtopologyID: "0", SourceTopics: []string{topic}},
 	}}
 	must(s.Admin.ListConsumerGroupOffsets(s.t.Context(), group)) // It waits for the coordinator.
-	await(s.t, "a task", func() bool {
+	testwait.Until(s.t, "a task", func() bool {
 		response := must(request.RequestWith(s.t.Context(), s.Conn.Engine.SeedBrokers()[0]))
 		check(s.t, kerr.ErrorForCode(response.ErrorCode))
 		epoch = response.MemberEpoch

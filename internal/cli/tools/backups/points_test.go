@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tooltest"
 )
@@ -43,7 +44,7 @@ func TestPointsAndDeletedTopicsAreListedWithoutACluster(t *testing.T) {
 	s.send(s.producer(nil), "table", "a")
 	last := s.backUp().Generation
 	check(t, s.Admin.DeleteTopics(t.Context(), "table"))
-	await(t, "the deletion", func() bool { return len(s.backUp().Topics) == 1 })
+	testwait.Until(t, "the deletion", func() bool { return len(s.backUp().Topics) == 1 })
 	s.wantUnchanged()
 
 	service := filepath.Join(t.TempDir(), "backup.properties")

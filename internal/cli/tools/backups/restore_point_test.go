@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/tooltest"
 	"barnabas/internal/clientkit/backup"
 	"barnabas/internal/clientkit/backup/journal"
@@ -22,12 +23,13 @@ import (
 	"barnabas/internal/objectstore"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/services/registry/registrytest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 // startPlainSite starts a node without tiered storage. Its store is only for a backup.
 func startPlainSite(t *testing.T, options ...kafkatest.Option) *site {
-	return connect(t, kafkatest.Start(t, options...), t.TempDir())
+	return connect(t, testnode.Start(t, options...), t.TempDir())
 }
 
 // copyAll takes a restore point as barnabas backup does.
@@ -78,13 +80,13 @@ func (s *site) write(topic string, keys ...string) {
 func (s *site) deleteTopic(name string) {
 	s.t.Helper()
 	check(s.t, s.Admin.DeleteTopics(s.t.Context(), name))
-	await(s.t, "the deletion", func() bool { return !slices.Contains(must(s.Admin.ListTopics(s.t.Context())), name) })
+	testwait.Until(s.t, "the deletion", func() bool { return !slices.Contains(must(s.Admin.ListTopics(s.t.Context())), name) })
 }
 
 func (s *site) createKnown(name string, partitions int32, pairs ...string) {
 	s.t.Helper()
 	s.create(name, partitions, pairs...)
-	await(s.t, "the topic", func() bool { return slices.Contains(must(s.Admin.ListTopics(s.t.Context())), name) })
+	testwait.Until(s.t, "the topic", func() bool { return slices.Contains(must(s.Admin.ListTopics(s.t.Context())), name) })
 }
 
 func (s *site) wantRange(topic string, start, end int64) {
@@ -100,7 +102,8 @@ func (s *site) join(group, topic string) *client.Consumer {
 	consumer := must(client.NewConsumer(client.Properties{"bootstrap.servers": s.node.Addr(), "group.id": group, "fetch.max.wait.ms": "20",
 		"enable.auto.commit": "false", "auto.offset.reset": "earliest"}))
 	check(s.t, consumer.Subscribe([]string{topic}, client.RebalanceListener{}))
-	await(s.t, "the member", func() bool { return len(slices.Collect(must(consumer.Poll(s.t.Context())).All())) > 0 })
+	ctx := testwait.Context(s.t)
+	testwait.Until(s.t, "the member", func() bool { return len(slices.Collect(must(consumer.Poll(ctx)).All())) > 0 })
 	return consumer
 }
 
@@ -193,7 +196,7 @@ func TestATopicGoesBackToBeforeItsBadRecords(t *testing.T) {
 	kept := []client.ACL{topicACL("ALLOW", "bob", "LITERAL", "orders"), topicACL("ALLOW", "carl", "PREFIXED", "ord")}
 	s.createACLs(append(kept, revoked)...)
 	awaitACLs := func(n int) []client.ACL {
-		await(t, "the ACLs", func() bool { return len(must(s.Admin.DescribeACLs(t.Context(), client.ACLFilter{}))) == n })
+		testwait.Until(t, "the ACLs", func() bool { return len(must(s.Admin.DescribeACLs(t.Context(), client.ACLFilter{}))) == n })
 		return must(s.Admin.DescribeACLs(t.Context(), client.ACLFilter{}))
 	}
 	awaitACLs(3)
@@ -388,7 +391,7 @@ func TestAGroupReadsAPartitionThatIsNewerThanTheBackup(t *testing.T) {
 	}
 	old.write("logs", "pad7", "pad8")
 	old.awaitUpload("logs", 8)
-	await(t, "the upload", func() bool { return len(must(filepath.Glob(old.dir+"/logs-*/1/*manifest"))) > 0 })
+	testwait.Until(t, "the upload", func() bool { return len(must(filepath.Glob(old.dir+"/logs-*/1/*manifest"))) > 0 })
 
 	s := startSite(t)
 	s.run("restore --execute --from "+old.config, 0, "Group g had no offset for 1 of the partitions", "also gets 3 offsets that were written after the restore point")
@@ -409,7 +412,7 @@ func TestARecordWithoutAKeyIsRestored(t *testing.T) {
 	old.create("table", 1)
 	must(old.producer(nil).SendSync(t.Context(), client.ProducerRecord{Topic: "table", Value: []byte("v")}))
 	check(t, old.Admin.AlterConfigs(t.Context(), client.TopicConfigs("table"), client.Set("cleanup.policy", "compact")))
-	await(t, "the policy", func() bool { return old.configOf("table")["cleanup.policy"] == "compact" })
+	testwait.Until(t, "the policy", func() bool { return old.configOf("table")["cleanup.policy"] == "compact" })
 	old.write("table", "a")
 	old.run("backup", 0)
 	s := startPlainSite(t)
@@ -437,11 +440,11 @@ func TestClusterDefaultsComeBack(t *testing.T) {
 	old.write("orders", "a")
 	check(t, old.Admin.AlterConfigs(t.Context(), cluster, client.Set("min.insync.replicas", "2"), client.Set("message.max.bytes", "5000000"),
 		client.Set("log.cleaner.threads", "2"), client.Set("max.connections.per.ip.overrides", "127.0.0.9:5")))
-	await(t, "the defaults", func() bool { return defaults(old)["message.max.bytes"] != "" })
+	testwait.Until(t, "the defaults", func() bool { return defaults(old)["message.max.bytes"] != "" })
 	old.copyAll()
 	s := startPlainSite(t)
 	check(t, s.Admin.AlterConfigs(t.Context(), cluster, client.Set("log.cleaner.threads", "1")))
-	await(t, "the default", func() bool { return defaults(s)["log.cleaner.threads"] != "" })
+	testwait.Until(t, "the default", func() bool { return defaults(s)["log.cleaner.threads"] != "" })
 	s.restore(old, "--execute", 0, "message.max.bytes=5000000 is restored", "log.cleaner.threads=2 is not restored, because the target has set 1",
 		"127.0.0.9:5 is not restored, because it is tied to the old machines")
 	if got := fmt.Sprint(defaults(s)); got != "map[log.cleaner.threads:1 message.max.bytes:5000000 min.insync.replicas:2]" {
@@ -532,7 +535,7 @@ func TestARestoreAtNewOffsetsContinuesWithoutDuplicates(t *testing.T) {
 	check(t, txn.BeginTransaction())
 	old.send(txn, "orders", "aborted")
 	check(t, txn.AbortTransaction(t.Context()))
-	await(t, "the marker", func() bool {
+	testwait.Until(t, "the marker", func() bool {
 		return must(old.Ranges(t.Context(), must(old.Topic(t.Context(), "orders"))))[client.TopicPartition{Topic: "orders"}].End == 4
 	})
 	must(old.Admin.DeleteRecords(t.Context(), map[client.TopicPartition]int64{{Topic: "orders"}: 1}))

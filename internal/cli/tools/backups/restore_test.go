@@ -12,11 +12,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/tooltest"
 	"barnabas/internal/clientkit/backup/restore"
 	"barnabas/internal/clientkit/backup/state"
@@ -24,6 +24,7 @@ import (
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/remotelog"
 	"barnabas/internal/remotelog/bucket"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -42,7 +43,7 @@ func TestALostClusterComesBack(t *testing.T) {
 		old.send(txn, topic, keys...)
 		check(t, end(ctx))
 		// The marker is written after the response.
-		await(t, "the marker", func() bool {
+		testwait.Until(t, "the marker", func() bool {
 			return !slices.ContainsFunc(must(old.Admin.DescribeProducers(ctx, client.TopicPartition{Topic: topic})), func(p client.ProducerState) bool { return p.TransactionStart >= 0 })
 		})
 	}
@@ -66,7 +67,7 @@ func TestALostClusterComesBack(t *testing.T) {
 	check(t, old.Admin.AlterClientQuotas(ctx, client.QuotaChange{Entity: client.QuotaEntity{"user": nil}, Ops: []client.QuotaOp{{Key: "request_percentage", Value: new(900.0)}}}))
 	check(t, old.Admin.AlterConfigs(ctx, client.GroupConfigs("idle"), client.Set("consumer.session.timeout.ms", "50000")))
 	check(t, old.Admin.AlterUserSCRAMCredentials(ctx, client.SetSCRAMPassword("alice", client.SCRAMCredential{Mechanism: "SCRAM-SHA-256", Iterations: 4096}, "secret")))
-	await(t, "the user", func() bool { return len(must(old.Admin.DescribeUserSCRAMCredentials(ctx))) == 1 })
+	testwait.Until(t, "the user", func() bool { return len(must(old.Admin.DescribeUserSCRAMCredentials(ctx))) == 1 })
 	old.run("backup", 0, "generation 1", "Not protected: the records of clicks")
 	old.wantUnchanged()
 
@@ -107,8 +108,9 @@ func TestALostClusterComesBack(t *testing.T) {
 	consumer := must(client.NewConsumer(client.Properties{"bootstrap.servers": s.node.Addr(), "group.id": "behind", "isolation.level": "read_committed", "fetch.max.wait.ms": "20"}))
 	check(t, consumer.Subscribe([]string{"orders"}, client.RebalanceListener{}))
 	var keys []string
+	polling := testwait.Context(t)
 	for !slices.Contains(keys, "new") {
-		for r := range must(consumer.Poll(ctx)).All() {
+		for r := range must(consumer.Poll(polling)).All() {
 			keys = append(keys, string(r.Key))
 		}
 	}
@@ -135,14 +137,14 @@ func TestARestoredTopicIsReplicatedAndRestoredAgain(t *testing.T) {
 	old.wantUnchanged()
 
 	dir := t.TempDir()
-	cluster := kafkatest.StartCluster(t, 3, kafkatest.Tiered(dir))
+	cluster := testnode.StartCluster(t, 3, kafkatest.Tiered(dir))
 	s := connect(t, cluster.Node(1), dir)
 	command := "restore --execute --replication-factor 3 --from " + old.config
 	s.run(command, 1, "two histories: from offset 3 on")
 	s.run(command+" --history backup", 2, "follows the backup's history", "lacks the last 2 offsets")
 	s.send(s.producer(nil), "logs", "padA", "padB", "padC")
 	s.awaitUpload("logs", 8)
-	await(t, "all replicas", func() bool {
+	testwait.Until(t, "all replicas", func() bool {
 		return len(must(s.Admin.DescribeTopics(t.Context(), "logs"))["logs"].Partitions[0].InSync) == 3
 	})
 	leader := cluster.Leader("logs", 0)
@@ -309,9 +311,10 @@ func TestARenamedTopicKeepsItsACLs(t *testing.T) {
 		}
 		checked = true
 		var got []client.ACL
-		for deadline := time.Now().Add(5 * time.Second); len(got) < len(want) && time.Now().Before(deadline); {
+		testwait.Until(t, "the ACLs", func() bool {
 			got = must(s.Admin.DescribeACLs(t.Context(), client.ACLFilter{}))
-		}
+			return len(got) >= len(want)
+		})
 		if len(got) != len(want) || slices.ContainsFunc(want, func(acl client.ACL) bool { return !slices.Contains(got, acl) }) {
 			t.Errorf("before the topic exists, the ACLs are %v", got)
 		}
@@ -340,7 +343,7 @@ func TestARestoreRefusesWhatWouldGoWrong(t *testing.T) {
 	old.run("restore --execute --topic logs --as copy --from "+storeConfig(t, alias), 1, "the same store and prefix")
 	check(t, old.node.Stop())
 
-	connect(t, kafkatest.Start(t), t.TempDir()).run(from+" --topic logs", 1, "lack remote.log.storage.system.enable=true")
+	connect(t, testnode.Start(t), t.TempDir()).run(from+" --topic logs", 1, "lack remote.log.storage.system.enable=true")
 	s := startSite(t)
 	s.run("restore --from "+storeConfig(t, t.TempDir()), 1, "no backup and no segment")
 	s.run(from+" --topic absent", 1, "Topic absent is not in the backup")
@@ -390,7 +393,7 @@ func TestThePlanWarnsOfAGroupWithMembers(t *testing.T) {
 	s.commit("app", "other", 0)
 	consumer := must(client.NewConsumer(client.Properties{"bootstrap.servers": s.node.Addr(), "group.id": "app", "fetch.max.wait.ms": "20"}))
 	check(t, consumer.Subscribe([]string{"other"}, client.RebalanceListener{}))
-	await(t, "the member", func() bool { return len(slices.Collect(must(consumer.Poll(t.Context())).All())) > 0 })
+	testwait.Until(t, "the member", func() bool { return len(slices.Collect(must(consumer.Poll(testwait.Context(t))).All())) > 0 })
 	command := "restore --topic logs --as copy --from " + old.config
 	if out := s.run(command, 2, "Warning: Group app has members", "Nothing was changed"); strings.Contains(out, "Group idle") {
 		t.Errorf("an empty group is reported:\n%s", out)
@@ -482,7 +485,7 @@ func TestARestoreRebuildsLostIndexes(t *testing.T) {
 	check(t, txn.BeginTransaction())
 	old.send(txn, "orders", "padA", "padB", "padC")
 	check(t, txn.AbortTransaction(t.Context()))
-	await(t, "the marker", func() bool {
+	testwait.Until(t, "the marker", func() bool {
 		return must(old.Ranges(t.Context(), must(old.Topic(t.Context(), "orders"))))[client.TopicPartition{Topic: "orders"}].End == 4
 	})
 	old.send(old.producer(nil), "orders", "pad4", "pad5", "pad6", "pad7")
@@ -513,7 +516,7 @@ func TestAMoreOpenTargetIsReported(t *testing.T) {
 	acl := topicACL("ALLOW", "ANONYMOUS", "LITERAL", "copy")
 	acl.Operation = "ALL"
 	s.createACLs(acl)
-	await(t, "the ACL", func() bool { return len(must(s.Admin.DescribeACLs(t.Context(), client.ACLFilter{}))) == 1 })
+	testwait.Until(t, "the ACL", func() bool { return len(must(s.Admin.DescribeACLs(t.Context(), client.ACLFilter{}))) == 1 })
 	for _, closed := range []*site{s, startSite(t, withACLs()...)} {
 		if out := closed.run(command, 0); strings.Contains(out, "allow.everyone") {
 			t.Errorf("a closed topic is reported:\n%s", out)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/clientkit/backup/inspect"
 	"barnabas/internal/clientkit/backup/verify"
 	"barnabas/internal/objectstore"
@@ -16,6 +17,7 @@ import (
 	"barnabas/internal/remotelog/bucket"
 	"barnabas/internal/remotelog/catalog"
 	"barnabas/internal/remotelog/remoterec"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -89,7 +91,7 @@ func TestVerifyRemoteIgnoresWhatChangesMeanwhile(t *testing.T) {
 	}, after: func() {
 		must(s.Admin.DeleteRecords(t.Context(), map[client.TopicPartition]int64{{Topic: "logs"}: 8}))
 		var segments inspect.Catalog
-		await(t, "the deletions", func() bool {
+		testwait.Until(t, "the deletions", func() bool {
 			check(t, segments.CatchUp(t.Context(), s.Cluster))
 			return len(segments.All(id)) == 1
 		})
@@ -101,10 +103,10 @@ func TestVerifyRemoteIgnoresWhatChangesMeanwhile(t *testing.T) {
 
 func TestVerifyRemoteFindsAGap(t *testing.T) {
 	t.Parallel()
-	s := startSite(t)
+	s := startSite(t, testnode.Retention())
 	lost := s.fill("logs")[1]
 	check(t, s.Admin.AlterConfigs(t.Context(), client.TopicConfigs("logs"), client.Set("local.retention.bytes", "1")))
-	await(t, "the local deletions", func() bool {
+	testwait.Until(t, "the local deletions", func() bool {
 		return must(s.Positions(t.Context(), []kafka.TopicIDPartition{lost.Partition}))[lost.Partition].LocalStart >= 4
 	})
 	lost.Broker = kafka.NoBroker

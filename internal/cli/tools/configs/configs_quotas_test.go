@@ -5,11 +5,11 @@ import (
 	"testing"
 
 	"barnabas/internal/cli/tooltest"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 )
 
 func TestQuotasAndCredentials(t *testing.T) {
-	n := kafkatest.Start(t)
+	n := testnode.Start(t)
 	for _, c := range []struct{ line, stdout, stderr string }{
 		{"--alter --user u --add-config SCRAM-SHA-512=[iterations=5000,password=a,b=c]", "Completed updating config for user u.", ""},
 		{"--alter --user u --add-config producer_byte_rate=1e7,request_percentage=0.5", "Completed updating config for user u.", ""},

@@ -4,17 +4,19 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tooltest"
 	"barnabas/internal/clientkit/groupmember"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -60,8 +62,8 @@ func (c cluster) admin() *tool.Admin {
 	return admin
 }
 
-func nodeWithRecords(t *testing.T) cluster {
-	c := cluster{T: t, servers: kafkatest.Start(t, kafkatest.Topic("t", 1)).Addr()}
+func nodeWithRecords(t *testing.T, options ...kafkatest.Option) cluster {
+	c := cluster{T: t, servers: testnode.Start(t, append(options, kafkatest.Topic("t", 1))...).Addr()}
 	c.write("t", 0, 10)
 	return c
 }
@@ -146,7 +148,7 @@ func TestAnExportThatCannotBeWrittenFails(t *testing.T) {
 // The expected texts are those of Apache Kafka's tool in the same situations.
 func TestLeaderlessPartitionsRestartsAndRecreatedTopics(t *testing.T) {
 	t.Parallel()
-	nodes := kafkatest.StartCluster(t, 3)
+	nodes := testnode.StartCluster(t, 3)
 	c := cluster{T: t, servers: strings.Join(nodes.Addrs(), ",")}
 	admin := c.admin()
 	ctx := t.Context()
@@ -168,13 +170,12 @@ func TestLeaderlessPartitionsRestartsAndRecreatedTopics(t *testing.T) {
 	check(t, <-restarted)
 
 	check(t, admin.DeleteTopics(ctx, "l"))
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
-		if offsets, err := admin.ListConsumerGroupOffsets(ctx, "g"); err == nil && len(offsets) == 0 {
-			break
-		} else if time.Now().After(deadline) {
-			t.Fatalf("offsets of a deleted topic: %v, %v", offsets, err)
+	testwait.NoError(t, "the deletion of the topic's offsets", func() error {
+		if offsets, err := admin.ListConsumerGroupOffsets(ctx, "g"); err != nil || len(offsets) > 0 {
+			return fmt.Errorf("got %v, %v", offsets, err)
 		}
-	}
+		return nil
+	})
 	check(t, admin.CreateTopics(ctx, client.NewTopic{Name: "l", Partitions: 1}))
 	c.write("l", 0, 1)
 	c.want("--group g --reset-offsets --topic l --to-latest --execute", "NEW-OFFSET g l 0 1")
@@ -195,8 +196,8 @@ func TestNamesThatClientsChooseAreEscaped(t *testing.T) {
 		}})
 	check(t, err)
 	defer func() { check(t, m.Close(t.Context(), groupmember.Leave)) }()
-	(<-m.Events()).(groupmember.Rebalance).Join(groupmember.Protocol{Name: name})
-	_ = (<-m.Events()).(groupmember.Assigned)
+	testwait.Receive(t, "an event of the member", m.Events()).(groupmember.Rebalance).Join(groupmember.Protocol{Name: name})
+	_ = testwait.Receive(t, "an event of the member", m.Events()).(groupmember.Assigned)
 
 	all := "--all-groups "
 	for _, line := range []string{"--list", "--list --state", all + "--describe", all + "--describe --members --verbose", all + "--describe --state",

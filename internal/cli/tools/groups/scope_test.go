@@ -8,8 +8,10 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/tooltest"
 	"barnabas/internal/clientkit/groupmember"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -22,8 +24,8 @@ type scopeCluster struct {
 }
 
 func newScopeCluster(t *testing.T, options ...kafkatest.Option) scopeCluster {
-	options = append(options, kafkatest.Topic("t", 2, "retention.ms=-1"), kafkatest.Topic("u", 1, "retention.ms=-1"), kafkatest.Config("offsets.topic.num.partitions", "1"))
-	c := scopeCluster{cluster: cluster{T: t, servers: kafkatest.Start(t, options...).Addr()},
+	options = append(options, kafkatest.Topic("t", 2), kafkatest.Topic("u", 1), kafkatest.Config("offsets.topic.num.partitions", "1"))
+	c := scopeCluster{cluster: cluster{T: t, servers: testnode.Start(t, options...).Addr()},
 		partitions: []client.TopicPartition{{Topic: "t"}, {Topic: "t", Partition: 1}, {Topic: "u"}}}
 	c.client = c.admin().Admin
 	producer, err := client.NewProducer(client.Properties{"bootstrap.servers": c.servers})
@@ -126,18 +128,16 @@ func TestAResetThatChangesNothingSaysSo(t *testing.T) {
 		Assign:     func(context.Context, groupmember.Group) (map[string][]byte, error) { return nil, nil }})
 	check(t, err)
 	defer func() { check(t, m.Close(t.Context(), groupmember.Leave)) }()
-	(<-m.Events()).(groupmember.Rebalance).Join(groupmember.Protocol{Name: "range"})
-	<-m.Events()
+	testwait.Receive(t, "an event of the member", m.Events()).(groupmember.Rebalance).Join(groupmember.Protocol{Name: "range"})
+	testwait.Receive(t, "an event of the member", m.Events())
 	c.want("--group active --reset-offsets --all-topics --to-latest --execute", "can only be reset if the group 'active' is inactive,")
 	c.expectOffsets("a reset", "active", "4 5 6")
 
 	check(t, c.client.CreateACLs(t.Context(), client.ACL{ResourceType: "TOPIC", ResourceName: "u", PatternType: "LITERAL",
 		Principal: "User:ANONYMOUS", Host: "*", Operation: "DESCRIBE", Permission: "ALLOW"}))
-	for deadline := time.Now().Add(time.Minute); c.client.AlterConsumerGroupOffsets(t.Context(), "probe", client.Offsets{{Topic: "u"}: client.At(0)}) == nil; {
-		if time.Now().After(deadline) {
-			t.Fatal("the ACL has no effect")
-		}
-	}
+	testwait.Until(t, "the effect of the ACL", func() bool {
+		return c.client.AlterConsumerGroupOffsets(t.Context(), "probe", client.Offsets{{Topic: "u"}: client.At(0)}) != nil
+	})
 	if output := c.run("--group g --reset-offsets --topic u --to-latest --execute"); strings.Contains(output, "NEW-OFFSET") || !strings.Contains(output, "Error") {
 		t.Errorf("a rejected commit printed:\n%s", output)
 	}
@@ -145,7 +145,7 @@ func TestAResetThatChangesNothingSaysSo(t *testing.T) {
 
 func TestStreamsResetKeepsUserTopicsThatLookInternal(t *testing.T) {
 	t.Parallel()
-	c := cluster{T: t, servers: kafkatest.Start(t, kafkatest.Topic("app-own-repartition", 1), kafkatest.Config("offsets.topic.num.partitions", "1")).Addr()}
+	c := cluster{T: t, servers: testnode.Start(t, kafkatest.Topic("app-own-repartition", 1), kafkatest.Config("offsets.topic.num.partitions", "1")).Addr()}
 	for _, option := range []string{"--input-topics", "--intermediate-topics"} {
 		c.reset(option+" app-own-repartition", 0, "Deleting inferred internal topics []")
 	}

@@ -7,8 +7,10 @@ import (
 	"testing"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/tooltest"
 	"barnabas/internal/clientkit/groupmember"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -23,7 +25,7 @@ func (c cluster) reset(line string, wantExit int, want string) {
 
 func TestStreamsResetMovesOffsets(t *testing.T) {
 	t.Parallel()
-	c := nodeWithRecords(t)
+	c := nodeWithRecords(t, testnode.AutoCreateTopics()) // the tool must not create a missing input topic
 	c.reset("--input-topics t --shift-by -7", 0, "Offset: 3\nDone.\nDeleting inferred internal topics []\nDone.\n")
 	for scenario, want := range map[string]string{
 		"": "Offset: 0", "--to-earliest": "Offset: 0", "--to-latest": "Offset: 10", "--to-offset 4": "Offset: 4", "--shift-by 2": "Offset: 5",
@@ -58,7 +60,7 @@ func TestStreamsResetDeletesOnlyTheApplicationsInternalTopics(t *testing.T) {
 	for _, name := range slices.Concat(kept, internal) {
 		topics = append(topics, kafkatest.Topic(name, 1))
 	}
-	c := cluster{T: t, servers: kafkatest.Start(t, topics...).Addr()}
+	c := cluster{T: t, servers: testnode.Start(t, topics...).Addr()}
 	admin := c.admin()
 	for _, group := range []string{"app-eu", "app-s"} {
 		check(t, admin.AlterConsumerGroupOffsets(t.Context(), group, client.Offsets{{Topic: "app-output"}: client.At(0)}))
@@ -90,8 +92,8 @@ func TestStreamsResetNeedsForceForAGroupWithMembers(t *testing.T) {
 		Properties: client.Properties{"bootstrap.servers": c.servers, "group.id": "app", "group.instance.id": "crashed", "session.timeout.ms": "600000"},
 		Assign:     func(context.Context, groupmember.Group) (map[string][]byte, error) { return nil, nil }})
 	check(t, err)
-	(<-m.Events()).(groupmember.Rebalance).Join(groupmember.Protocol{Name: "streams"})
-	_ = (<-m.Events()).(groupmember.Assigned)
+	testwait.Receive(t, "an event of the member", m.Events()).(groupmember.Rebalance).Join(groupmember.Protocol{Name: "streams"})
+	_ = testwait.Receive(t, "an event of the member", m.Events()).(groupmember.Assigned)
 	check(t, m.Close(t.Context(), groupmember.Remain))
 
 	c.reset("--input-topics t --force --dry-run", 0, "Force deleting")
@@ -109,7 +111,7 @@ func TestStreamsResetWarnsOfTopicsThatKeepTheirOffsets(t *testing.T) {
 		offsets[client.TopicPartition{Topic: name, Partition: 0}] = client.At(0)
 		offsets[client.TopicPartition{Topic: name, Partition: 1}] = client.At(0)
 	}
-	c := cluster{T: t, servers: kafkatest.Start(t, topics...).Addr()}
+	c := cluster{T: t, servers: testnode.Start(t, topics...).Addr()}
 	check(t, c.admin().AlterConsumerGroupOffsets(t.Context(), "app", offsets))
 	for _, run := range []struct{ line, omitted string }{
 		{line: "--dry-run", omitted: "[orders, prices, regions]"},

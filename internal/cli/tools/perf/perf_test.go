@@ -11,6 +11,7 @@ import (
 
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tooltest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -96,7 +97,7 @@ func TestPayloadFiles(t *testing.T) {
 }
 
 func TestToolsOnANode(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("t", 2), kafkatest.Config("message.max.bytes", "30000"), kafkatest.Config("offsets.topic.num.partitions", "1"))
+	node := testnode.Start(t, kafkatest.Topic("t", 2), kafkatest.Config("message.max.bytes", "30000"), kafkatest.Config("offsets.topic.num.partitions", "1"))
 	const produce, e2e = "--topic t --throughput -1 ", "--topic e --producer-acks all --num-records 3 "
 	for _, c := range []struct {
 		run                  func([]string, tool.IO) int

@@ -16,10 +16,12 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/adminconn"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tools/reassign"
 	"barnabas/internal/cli/tooltest"
 	"barnabas/internal/clientkit/balance"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -40,7 +42,7 @@ func must(t *testing.T, err error) {
 
 func startCluster(t *testing.T, opts ...kafkatest.Option) *testCluster {
 	t.Parallel()
-	c := &testCluster{t: t, Cluster: kafkatest.StartCluster(t, 3, append(opts, kafkatest.Config("auto.leader.rebalance.enable", "false"),
+	c := &testCluster{t: t, Cluster: testnode.StartCluster(t, 3, append(opts, kafkatest.Config("auto.leader.rebalance.enable", "false"),
 		kafkatest.Config("min.insync.replicas", "1"), kafkatest.Config("replica.fetch.max.bytes", "16384"),
 		kafkatest.Config("replication.quota.window.num", "2"))...)}
 	c.connect()
@@ -76,17 +78,8 @@ func (c *testCluster) createTopic(partitions int32) {
 	must(c.t, err)
 }
 
-func (c *testCluster) await(what string, condition func() bool) {
-	c.t.Helper()
-	for start := time.Now(); !condition(); time.Sleep(10 * time.Millisecond) {
-		if time.Since(start) > time.Minute {
-			c.t.Fatalf("timed out waiting for %s", what)
-		}
-	}
-}
-
 func (c *testCluster) awaitState(what string, condition func(*balance.State) bool) {
-	c.await(what, func() bool {
+	testwait.Until(c.t, what, func() bool {
 		s, err := balance.ReadState(c.t.Context(), adminconn.Route(c.admin.Conn.Any), nil)
 		return err == nil && condition(s)
 	})
@@ -95,11 +88,11 @@ func (c *testCluster) awaitState(what string, condition func(*balance.State) boo
 // awaitMetadata waits until the brokers have applied all changes so far, by making one more.
 func (c *testCluster) awaitMetadata(brokers ...int32) {
 	mark := fmt.Sprint(time.Now().UnixNano())
-	c.await("a change", func() bool {
+	testwait.Until(c.t, "a change", func() bool {
 		return c.admin.AlterConfigs(c.t.Context(), client.TopicConfigs("t"), client.Set("retention.bytes", mark)) == nil
 	})
 	for _, id := range brokers {
-		c.await("metadata", func() bool {
+		testwait.Until(c.t, "metadata", func() bool {
 			s, _ := balance.ReadSettings(c.t.Context(), c.admin.Conn.ToNode(id), kmsg.ConfigResourceTypeTopic, []string{"t"}, "retention.bytes")
 			return s["t"]["retention.bytes"].Value == mark
 		})
@@ -172,9 +165,9 @@ func (c *testCluster) interrupt(line string) {
 	ctx, cancel := context.WithCancel(c.t.Context())
 	output := make(chan string)
 	go func() { text, _ := c.call(ctx, line+" --execute --throttle 1000 --batch-size 2", ""); output <- text }()
-	c.await("two reassignments", func() bool { return c.running() >= 2 })
+	testwait.Until(c.t, "two reassignments", func() bool { return c.running() >= 2 })
 	cancel()
-	if text := <-output; !strings.Contains(text, "Interrupted.") || c.running() != 2 {
+	if text := testwait.Receive(c.t, "the end of the command", output); !strings.Contains(text, "Interrupted.") || c.running() != 2 {
 		c.t.Fatalf("%d reassignments run after:\n%s", c.running(), text)
 	}
 }
@@ -221,7 +214,7 @@ func TestCancelUndoesOnlyItsOwnMoves(t *testing.T) {
 	c.interrupt("drain 1")
 	// The other reassignment stays, because its destination is down.
 	must(t, c.Node(3).Stop())
-	c.await("another reassignment", func() bool {
+	testwait.Until(c.t, "another reassignment", func() bool {
 		return c.admin.AlterPartitionReassignments(t.Context(), map[client.TopicPartition][]int32{{Topic: "t", Partition: 5}: {3, 2}}, client.ReassignmentOptions{}) == nil
 	})
 	c.expect("drain --cancel", "", 0, "Cancelled 2 moves")
@@ -261,7 +254,7 @@ func TestRacksAndTheJSONPlan(t *testing.T) {
 	if _, stderr, exit := tooltest.Call(reassign.ReassignPartitions, "--bootstrap-server", c.Addrs()[0], "--execute", "--reassignment-json-file", file); exit != 0 {
 		t.Fatal(stderr)
 	}
-	c.await("the reassignments", func() bool { return c.running() == 0 })
+	testwait.Until(c.t, "the reassignments", func() bool { return c.running() == 0 })
 	c.awaitMetadata(1, 2, 3)
 	c.expect("rebalance --execute", "", 0, "Reassigned 0 partitions")
 	c.expectLoads(map[int32][2]int{1: {3, 2}, 2: {3, 2}, 3: {6, 2}})

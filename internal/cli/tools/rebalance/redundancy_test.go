@@ -8,10 +8,11 @@ import (
 	"testing"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/tools/reassign"
 	"barnabas/internal/cli/tooltest"
 	"barnabas/internal/clientkit/balance"
-	"barnabas/kafkatest"
+	"barnabas/internal/testnode"
 )
 
 // reassign runs reassign-partitions with a plan for t-0.
@@ -27,7 +28,7 @@ func (c *testCluster) reassign(flags, replicas string) (output string, exit int)
 func (c *testCluster) awaitFirst(brokers, replicas, isr []int32) {
 	c.t.Helper()
 	for _, id := range brokers {
-		c.await("the replicas and the ISR", func() bool {
+		testwait.Until(c.t, "the replicas and the ISR", func() bool {
 			s, err := balance.ReadState(c.t.Context(), c.admin.Conn.ToNode(id), []string{"t"})
 			if err != nil || len(s.Partitions) == 0 {
 				return false
@@ -41,7 +42,7 @@ func (c *testCluster) awaitFirst(brokers, replicas, isr []int32) {
 func TestNoToolDeletesACopyThatMinInSyncReplicasNeeds(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
-	c := &testCluster{t: t, Cluster: kafkatest.StartCluster(t, 5)}
+	c := &testCluster{t: t, Cluster: testnode.StartCluster(t, 5)}
 	c.connect()
 	c.createTopic(1)
 	c.awaitFirst([]int32{1, 2, 3, 4, 5}, []int32{1, 2}, []int32{1, 2})

@@ -5,10 +5,11 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/clientkit/balance"
+	"barnabas/internal/testnode"
 )
 
 func TestRebalanceRaisesAReplicationFactor(t *testing.T) {
-	c := startCluster(t)
+	c := startCluster(t, testnode.AutoCreateTopics()) // no command may create a missing topic
 	c.expect("rebalance --topic t", "", 1, "--topic and --replication-factor")
 	c.expect("rebalance --topic absent --replication-factor 3", "", 1, `topic "absent" does not exist`)
 	c.expect("rebalance --topic t --replication-factor 1 --execute", "", 1, "can only be raised")

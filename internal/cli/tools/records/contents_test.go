@@ -1,7 +1,6 @@
 package records
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,9 +10,11 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/tooltest"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -37,8 +38,7 @@ func produce(t *testing.T, node *kafkatest.Node, records ...client.ProducerRecor
 // contentsOf describes all records of a partition. It tells null from empty.
 func contentsOf(t *testing.T, node *kafkatest.Node, topic string, partition int32) (contents []string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
+	ctx := testwait.Context(t)
 	consumer, err := client.NewConsumer(client.Properties{"bootstrap.servers": node.Addr(), "auto.offset.reset": "earliest", "fetch.max.wait.ms": "10"})
 	check(t, err)
 	defer func() { check(t, consumer.Close()) }()
@@ -63,7 +63,7 @@ func contentsOf(t *testing.T, node *kafkatest.Node, topic string, partition int3
 func TestRestoredRecordsEqualTheOriginals(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	node := kafkatest.Start(t, kafkatest.Dir(dir), kafkatest.Topic("t", 1, "retention.ms=-1"), kafkatest.Topic("rescue", 8, "retention.ms=-1"),
+	node := testnode.Start(t, kafkatest.Dir(dir), kafkatest.Topic("t", 1), kafkatest.Topic("rescue", 8),
 		kafkatest.Topic("small", 1, "max.message.bytes=61"))
 	fields := [][]byte{nil, {}, []byte("one"), []byte("two")}
 	for i := range fields { // batches of one size, which a reused buffer would mix up
@@ -124,7 +124,7 @@ func TestFilesOfSeveralTruncationsAreReadInTheOrderOfTheirEpochs(t *testing.T) {
 
 func TestDeleteRecordsDeletesExactlyBelowEachOffset(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("t", 5))
+	node := testnode.Start(t, kafkatest.Topic("t", 5))
 	var records []client.ProducerRecord
 	for i := range int32(5 * 4) {
 		records = append(records, client.ProducerRecord{Topic: "t", Partition: new(i % 5)})

@@ -1,7 +1,6 @@
 package records
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -16,10 +15,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/tools/transactions"
 	"barnabas/internal/cli/tooltest"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -133,8 +134,7 @@ func (p *cutPartition) committed(topic string) string {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(p.node.Addr()), kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	p.must(err)
 	defer cl.Close()
-	ctx, cancel := context.WithTimeout(p.t.Context(), time.Minute)
-	defer cancel()
+	ctx := testwait.Context(p.t)
 	p.must(cl.ProduceSync(ctx, &kgo.Record{Topic: topic, Value: []byte("end")}).FirstErr())
 	var got []string
 	for !slices.Contains(got, "end") {
@@ -147,7 +147,7 @@ func (p *cutPartition) committed(topic string) string {
 
 // newCutPartition creates the topics t, which is cut, and rescue.
 func newCutPartition(t *testing.T) *cutPartition {
-	node := kafkatest.Start(t, kafkatest.Config("transaction.partition.verification.enable", "false"), kafkatest.Topic("t", 1), kafkatest.Topic("rescue", 1))
+	node := testnode.Start(t, kafkatest.Config("transaction.partition.verification.enable", "false"), kafkatest.Topic("t", 1), kafkatest.Topic("rescue", 1))
 	p := &cutPartition{t: t, node: node, topic: "t", dir: t.TempDir()}
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(int16(kmsg.Produce), 11) // later versions add the partition to a transaction

@@ -3,7 +3,6 @@ package records
 import (
 	"bufio"
 	"bytes"
-	"context"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,9 +12,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/tooltest"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -56,7 +57,7 @@ func TestRestoreSkipsWhatConsumersMustNotSee(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	node := kafkatest.Start(t, kafkatest.Topic("t", 1))
+	node := testnode.Start(t, kafkatest.Topic("t", 1))
 	restore := func(more ...string) (string, string, int) {
 		return tooltest.Call(RestoreRecords, append([]string{"--bootstrap-server", node.Addr(), "--topic", "t"}, more...)...)
 	}
@@ -82,8 +83,7 @@ func TestRestoreSkipsWhatConsumersMustNotSee(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer cl.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
+	ctx := testwait.Context(t)
 	var got []string
 	for len(got) < 4 && ctx.Err() == nil {
 		cl.PollFetches(ctx).EachRecord(func(r *kgo.Record) { got = append(got, string(r.Value)) })

@@ -10,12 +10,13 @@ import (
 	"barnabas/internal/cli/tooltest"
 	"barnabas/internal/security/credentials/ca/catest"
 	"barnabas/internal/security/credentials/jaas"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 func TestTokenFromCreationToRemoval(t *testing.T) {
 	module := jaas.PlainModule + " required username=a password=p user_a=p;"
-	n := kafkatest.Start(t, kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"), kafkatest.Config("delegation.token.secret.key", "k"),
+	n := testnode.Start(t, kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"), kafkatest.Config("delegation.token.secret.key", "k"),
 		kafkatest.Config("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-256"), kafkatest.Config("listener.name.plaintext.plain.sasl.jaas.config", module))
 	user := "sasl.mechanism=PLAIN\nsasl.jaas.config=" + module
 	expect := func(login, line string, exit int, want string) string {

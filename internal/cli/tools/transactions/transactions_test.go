@@ -8,11 +8,12 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/cli/tooltest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 func TestTransactionsAreInspectedAndTerminatedAfterACrash(t *testing.T) {
-	cluster := kafkatest.StartCluster(t, 3, kafkatest.Topic("t", 1))
+	cluster := testnode.StartCluster(t, 3, kafkatest.Topic("t", 1))
 	servers := strings.Join(cluster.Addrs(), ",")
 	ctx := t.Context()
 	const id = "tx\x1b[2J"

@@ -1,21 +1,21 @@
 package verifiable
 
 import (
-	"context"
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tooltest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 // TestVerifiableProducerWritesOldTimes: a record's time says nothing of how long it has
 // been on its way.
 func TestVerifiableProducerWritesOldTimes(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1))
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	stdout, stderr, exit := tooltest.Call(Producer, "--bootstrap-server", node.Addr(), "--topic", "a", "--max-messages", "2", "--message-create-time", "1000")
 	if exit != 0 || strings.Count(stdout, `"name":"producer_send_success"`) != 2 || !strings.Contains(stdout, `"sent":2,"acked":2`) {
 		t.Errorf("exit %d\n%s%s", exit, stdout, stderr)
@@ -23,7 +23,7 @@ func TestVerifiableProducerWritesOldTimes(t *testing.T) {
 }
 
 func TestUndeliveredRecordsAreEventsAndFailTheTool(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1), kafkatest.Config("log.message.timestamp.before.max.ms", "1000"))
+	node := testnode.Start(t, kafkatest.Topic("a", 1), kafkatest.Config("log.message.timestamp.before.max.ms", "1000"))
 	stdout, stderr, exit := tooltest.CallLine(Producer, "--topic a --max-messages 2 --message-create-time 1000 --bootstrap-server "+node.Addr())
 	if exit != 1 || strings.Count(stdout, `"name":"producer_send_error"`) != 2 || !strings.Contains(stdout, `"sent":2,"acked":0`) || !strings.Contains(stderr, "2 of 2 records were not delivered") {
 		t.Errorf("exit %d\n%s%s", exit, stdout, stderr)
@@ -44,7 +44,7 @@ func (w failsOn) Write(p []byte) (int, error) {
 }
 
 func TestConsumerCommitsOnlyWhatItPrinted(t *testing.T) {
-	node := kafkatest.Start(t, kafkatest.Topic("a", 1), kafkatest.Config("offsets.topic.num.partitions", "1"))
+	node := testnode.Start(t, kafkatest.Topic("a", 1), kafkatest.Config("offsets.topic.num.partitions", "1"))
 	common := "--topic a --bootstrap-server " + node.Addr()
 	if _, stderr, exit := tooltest.CallLine(Producer, common+" --max-messages 5"); exit != 0 {
 		t.Fatal(stderr)
@@ -57,10 +57,8 @@ func TestConsumerCommitsOnlyWhatItPrinted(t *testing.T) {
 			}
 		}
 		for _, want := range []string{`"minOffset":0`, `"minOffset":1`} {
-			ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 			var stdout strings.Builder
-			exit := Consumer(strings.Fields(line+" --max-messages 1"), tool.IO{Context: ctx, Stdout: &stdout, Stderr: t.Output()})
-			cancel()
+			exit := Consumer(strings.Fields(line+" --max-messages 1"), tool.IO{Context: testwait.Context(t), Stdout: &stdout, Stderr: t.Output()})
 			if exit != 0 || !strings.Contains(stdout.String(), want) {
 				t.Fatalf("%s: exit %d, want %s\n%s", group, exit, want, &stdout)
 			}

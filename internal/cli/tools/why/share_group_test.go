@@ -1,24 +1,26 @@
 package why
 
 import (
-	"context"
+	"fmt"
+	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/tooltest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 func TestGroupsWhyNamesTheRecordThatComesBack(t *testing.T) {
-	cluster := kafkatest.Start(t, withAdminListener(), kafkatest.Topic("jobs", 1), kafkatest.Config("offsets.topic.num.partitions", "1"),
+	// Automatic creation must not apply to a misspelled dead-letter topic.
+	cluster := testnode.Start(t, withAdminListener(), testnode.AutoCreateTopics(), kafkatest.Topic("jobs", 1), kafkatest.Config("offsets.topic.num.partitions", "1"),
 		kafkatest.Config("share.coordinator.state.topic.num.partitions", "1"), kafkatest.Config("group.share.heartbeat.interval.ms", "50"),
 		kafkatest.Config("group.share.min.heartbeat.interval.ms", "50"), kafkatest.Config("group.share.assignment.interval.ms", "0"))
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
+	ctx := t.Context()
 	must := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -27,20 +29,13 @@ func TestGroupsWhyNamesTheRecordThatComesBack(t *testing.T) {
 	}
 	awaitReport := func(want ...string) {
 		t.Helper()
-		for {
+		testwait.NoError(t, "a report", func() error {
 			stdout, stderr, _ := tooltest.Call(Groups, "why", "workers", "--bootstrap-server", cluster.Addr())
-			missing := false
-			for _, text := range want {
-				missing = missing || !strings.Contains(stdout, text)
+			if slices.ContainsFunc(want, func(text string) bool { return !strings.Contains(stdout, text) }) {
+				return fmt.Errorf("got\n%s%s\nwant %q", stdout, stderr, want)
 			}
-			if !missing {
-				return
-			}
-			if ctx.Err() != nil {
-				t.Fatalf("got\n%s%s\nwant %q", stdout, stderr, want)
-			}
-			time.Sleep(10 * time.Millisecond)
-		}
+			return nil
+		})
 	}
 	consumer, err := client.NewShareConsumer(client.Properties{"bootstrap.servers": cluster.Addr(), "group.id": "workers"})
 	must(err)
@@ -59,15 +54,15 @@ func TestGroupsWhyNamesTheRecordThatComesBack(t *testing.T) {
 	awaitReport("Every record is finished.") // the group has its start, which is the end of the log
 
 	produce(t, cluster.Addr(), "jobs")
-	must((<-polled)[0].Release())
-	again := (<-polled)[0]
+	must(testwait.Receive(t, "a record", polled)[0].Release())
+	again := testwait.Receive(t, "a record", polled)[0]
 	awaitReport("jobs-0 has a lag of 1 record: start offset 0, 1 in flight, 1 locked, 1 redelivered", "Offset 0 came back: 2 of at most 5 deliveries are used.")
 	must(again.Accept())
 	awaitReport("Every record is finished.")
 
 	produce(t, cluster.Addr(), "jobs")
 	for range 5 {
-		must((<-polled)[0].Release())
+		must(testwait.Receive(t, "a record", polled)[0].Release())
 	}
 	awaitReport("Records archived at share.delivery.count.limit: 1, from offset 1 to 1")
 
@@ -77,7 +72,7 @@ func TestGroupsWhyNamesTheRecordThatComesBack(t *testing.T) {
 	t.Cleanup(func() { _ = admin.Close() })
 	must(admin.AlterConfigs(ctx, client.GroupConfigs("workers"), client.Set("errors.deadletterqueue.topic.name", "dlq.typo")))
 	produce(t, cluster.Addr(), "jobs")
-	must((<-polled)[0].Reject())
+	must(testwait.Receive(t, "a record", polled)[0].Reject())
 	awaitReport("Records archived without a dead letter in dlq.typo: 1.")
 
 	must(admin.UpdateFeatures(ctx, client.SafeDowngrade, map[string]int16{"share.version": 1}))

@@ -13,8 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tooltest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -38,9 +40,9 @@ func commitOffset(t *testing.T, bootstrap, group, topic string, partition int32)
 }
 
 func TestWhyFindsItsNodeAmongSeveral(t *testing.T) {
-	mine := kafkatest.Start(t, withAdminListener(), kafkatest.Topic("hello", 2), kafkatest.Config("offsets.topic.num.partitions", "1"))
-	other := kafkatest.Start(t, withAdminListener())
-	silent := kafkatest.Start(t, kafkatest.Topic("hello", 1))
+	mine := testnode.Start(t, withAdminListener(), kafkatest.Topic("hello", 2), kafkatest.Config("offsets.topic.num.partitions", "1"))
+	other := testnode.Start(t, withAdminListener())
+	silent := testnode.Start(t, kafkatest.Topic("hello", 1))
 	commitOffset(t, mine.Addr(), "readers", "hello", 0)
 	addresses := strings.NewReplacer("MINE_ADMIN", mine.AdminAddr(), "MINE", mine.Addr(),
 		"OTHER_ADMIN", other.AdminAddr(), "OTHER", other.Addr(), "SILENT", silent.Addr())
@@ -104,7 +106,7 @@ func TestWhyIsACommandOnlyWhereItIsNoValue(t *testing.T) {
 // The reports of a broker are refreshed every ten seconds, which this test waits for once.
 func TestWhyCoversPartitionsAndCoordinatorsOnOtherNodes(t *testing.T) {
 	t.Parallel()
-	cluster := kafkatest.StartCluster(t, 3, withAdminListener(), kafkatest.Topic("t", 3),
+	cluster := testnode.StartCluster(t, 3, withAdminListener(), kafkatest.Topic("t", 3),
 		kafkatest.Config("offsets.topic.num.partitions", "1"), kafkatest.Config("transaction.state.log.num.partitions", "3"))
 	cl, err := kgo.NewClient(kgo.SeedBrokers(cluster.Addrs()...), kgo.TransactionalID("open"), kgo.TransactionTimeout(10*time.Minute),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()))
@@ -130,15 +132,16 @@ func TestWhyCoversPartitionsAndCoordinatorsOnOtherNodes(t *testing.T) {
 			want[i] = regexp.QuoteMeta(want[i])
 		}
 		inOrder := regexp.MustCompile("(?s)" + strings.Join(want, ".*"))
-		for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(200 * time.Millisecond) {
+		testwait.NoError(t, "the report on "+name, func() error {
 			stdout, stderr, exit := tooltest.Call(run, "--bootstrap-server", cluster.Addrs()[2], "why", name)
-			if strings.Contains(stdout, "it is hanging") || time.Now().After(deadline) {
+			if strings.Contains(stdout, "it is hanging") {
 				t.Fatalf("why %s: exit %d\n%s\n%s", name, exit, stdout, stderr)
 			}
-			if exit == 0 && inOrder.MatchString(stdout) {
-				return
+			if exit != 0 || !inOrder.MatchString(stdout) {
+				return fmt.Errorf("exit %d\n%s\n%s", exit, stdout, stderr)
 			}
-		}
+			return nil
+		})
 	}
 	await(Topics, "t", wantTopic)
 	await(Groups, "readers", wantGroup)

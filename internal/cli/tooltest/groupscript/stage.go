@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/base/testwait"
 )
 
 // Stage prepares a cluster of one node. It ends the test if a request fails.
@@ -66,7 +68,7 @@ func (s *Stage) act(action string, args []string) {
 	case "streams-leave": // GROUP
 		s.streamsHeartbeat(&kmsg.StreamsGroupHeartbeatRequest{Group: args[0], MemberEpoch: -1, RebalanceTimeoutMillis: -1})
 	case "gone": // TOPIC
-		s.await("the deletion of "+args[0], func() bool { return !s.HasTopic(args[0]) })
+		testwait.Until(s.t, "the deletion of "+args[0], func() bool { return !s.HasTopic(args[0]) })
 	default:
 		s.t.Fatalf("no action is called %s", action)
 	}
@@ -83,15 +85,6 @@ func (s *Stage) number(word string) int64 {
 	n, err := strconv.ParseInt(word, 10, 64)
 	s.check(err)
 	return n
-}
-
-func (s *Stage) await(what string, done func() bool) {
-	s.t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			s.t.Fatalf("timed out waiting for %s", what)
-		}
-	}
 }
 
 // HasTopic reports whether the broker lists a topic.
@@ -111,7 +104,7 @@ func (s *Stage) HasTopic(name string) bool {
 func (s *Stage) createTopic(name string, records []string) {
 	_, err := s.admin.CreateTopic(s.t.Context(), int32(len(records)), 1, map[string]*string{"retention.ms": new("-1")}, name)
 	s.check(err)
-	s.await("topic "+name, func() bool { return s.HasTopic(name) })
+	testwait.Until(s.t, "topic "+name, func() bool { return s.HasTopic(name) })
 	var produced kgo.FirstErrPromise
 	for partition, count := range records {
 		for n := range s.number(count) {
@@ -127,7 +120,7 @@ func (s *Stage) commit(group, topic string, words []string) {
 	for partition, word := range words {
 		offsets.AddOffset(topic, int32(partition), s.number(word), 0)
 	}
-	s.await("the coordinator of "+group, func() bool {
+	testwait.Until(s.t, "the coordinator of "+group, func() bool {
 		responses, err := s.admin.CommitOffsets(s.t.Context(), group, offsets)
 		return s.succeeded(errors.Join(err, responses.Error()))
 	})
@@ -155,7 +148,7 @@ func (s *Stage) startAtEarliest(group string) {
 }
 
 func (s *Stage) shareHeartbeat(request *kmsg.ShareGroupHeartbeatRequest) (response *kmsg.ShareGroupHeartbeatResponse) {
-	s.await("the coordinator of "+request.GroupID, func() bool {
+	testwait.Until(s.t, "the coordinator of "+request.GroupID, func() bool {
 		var err error
 		response, err = request.RequestWith(s.t.Context(), s.client.Broker(1))
 		s.check(err)
@@ -166,7 +159,7 @@ func (s *Stage) shareHeartbeat(request *kmsg.ShareGroupHeartbeatRequest) (respon
 
 // awaitCoordinator also makes the broker create the topic of the group coordinator.
 func (s *Stage) awaitCoordinator(group string) {
-	s.await("the coordinator of "+group, func() bool {
+	testwait.Until(s.t, "the coordinator of "+group, func() bool {
 		return s.succeeded(s.admin.FindGroupCoordinators(s.t.Context(), group).Error())
 	})
 }
@@ -175,7 +168,7 @@ func (s *Stage) awaitCoordinator(group string) {
 func (s *Stage) joinShareGroup(group, member, topic string) {
 	s.awaitCoordinator(group)
 	request := &kmsg.ShareGroupHeartbeatRequest{GroupID: group, MemberID: member, SubscribedTopicNames: []string{topic}}
-	s.await("an assignment in "+group, func() bool {
+	testwait.Until(s.t, "an assignment in "+group, func() bool {
 		response := s.shareHeartbeat(request)
 		request.MemberEpoch = response.MemberEpoch
 		request.SubscribedTopicNames = nil
@@ -185,7 +178,7 @@ func (s *Stage) joinShareGroup(group, member, topic string) {
 
 func (s *Stage) streamsHeartbeat(request *kmsg.StreamsGroupHeartbeatRequest) (response *kmsg.StreamsGroupHeartbeatResponse) {
 	request.MemberID = "instance"
-	s.await("the coordinator of "+request.Group, func() bool {
+	testwait.Until(s.t, "the coordinator of "+request.Group, func() bool {
 		var err error
 		response, err = request.RequestWith(s.t.Context(), s.client.Broker(1))
 		s.check(err)
@@ -216,9 +209,9 @@ func (s *Stage) joinStreamsGroup(group, input string, changelogs []string) {
 	response := s.streamsHeartbeat(request)
 	// A heartbeat between the creation of two topics could add an epoch.
 	for _, topic := range append(changelogs, repartition) {
-		s.await("topic "+topic, func() bool { return s.HasTopic(topic) })
+		testwait.Until(s.t, "topic "+topic, func() bool { return s.HasTopic(topic) })
 	}
-	s.await("tasks in "+group, func() bool {
+	testwait.Until(s.t, "tasks in "+group, func() bool {
 		if len(response.ActiveTasks) > 0 {
 			return true
 		}
