@@ -13,13 +13,14 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/connect/connectors/file"
 	"barnabas/internal/connect/convert"
 	"barnabas/internal/connect/worker"
 	"barnabas/internal/httpd"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -50,11 +51,7 @@ func (s shell) expect(line string, parts ...string) {
 
 func (s shell) await(line, part string) {
 	s.Helper()
-	for deadline := time.Now().Add(time.Minute); !strings.Contains(s.run(line), part); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			s.Fatalf("%s prints:\n%s\nwant: %s", line, s.run(line), part)
-		}
-	}
+	testwait.Contains(s.T, func() string { return s.run(line) }, part)
 }
 
 func (s shell) write(name, text string) {
@@ -65,7 +62,7 @@ func (s shell) write(name, text string) {
 
 func startWorker(t *testing.T) shell {
 	dir := t.TempDir()
-	properties := map[string]string{"bootstrap.servers": kafkatest.Start(t).Addr(), "listeners": "http://127.0.0.1:0", "offset.flush.interval.ms": "20",
+	properties := map[string]string{"bootstrap.servers": testnode.Start(t, kafkatest.Topic("t", 1)).Addr(), "listeners": "http://127.0.0.1:0", "offset.flush.interval.ms": "20",
 		"key.converter": "StringConverter", "value.converter": "StringConverter", "offset.storage.file.filename": filepath.Join(dir, "offsets")}
 	ctx, cancel := context.WithCancel(context.Background())
 	ready := make(chan []string, 1)

@@ -10,11 +10,12 @@ import (
 	"barnabas/client"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tooltest"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
 func startNode(t *testing.T, options ...kafkatest.Option) *kafkatest.Node {
-	return kafkatest.Start(t, append(options, kafkatest.Topic("t", 1), kafkatest.Config("offsets.topic.num.partitions", "1"))...)
+	return testnode.Start(t, append(options, kafkatest.Topic("t", 1), kafkatest.Config("offsets.topic.num.partitions", "1"))...)
 }
 
 func mustConsume(t *testing.T, node *kafkatest.Node, line string) string {
@@ -85,7 +86,7 @@ func TestOnlyPrintedRecordsAreCommitted(t *testing.T) {
 
 func TestWhereReadingStarts(t *testing.T) {
 	t.Parallel()
-	node := startNode(t)
+	node := startNode(t, kafkatest.Topic("skipped", 1))
 	mustProduce(t, node, "--topic t", "a\nb\n")
 	mustProduce(t, node, "--topic skipped", "x\n")
 	for line, want := range map[string]string{
@@ -168,7 +169,7 @@ func TestConsumerWaitsForAStoppedNode(t *testing.T) {
 
 func TestAMissingTopicOrPartitionIsNamed(t *testing.T) {
 	t.Parallel()
-	node := startNode(t, kafkatest.Config("auto.create.topics.enable", "false"))
+	node := startNode(t)
 	for line, want := range map[string]string{"--topic tt": "Topic tt does not exist", "--topic t --partition 1": "Waiting for partition 1"} {
 		ctx, interrupt := context.WithCancel(t.Context())
 		stderr := tooltest.Watch(want)

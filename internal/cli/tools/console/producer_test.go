@@ -12,10 +12,11 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
-	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -161,7 +162,7 @@ func (b blockedInput) Read([]byte) (int, error) {
 
 func TestAnInterruptWhileWaitingForInputDeliversWhatWasRead(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("t", 1))
+	node := testnode.Start(t, kafkatest.Topic("t", 1))
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	in := io.MultiReader(strings.NewReader("a\nunfinished"), blockedInput{interrupt: interrupt, until: t.Context().Done()})
@@ -178,10 +179,9 @@ func arguments(node *kafkatest.Node, line string) []string {
 	return append([]string{"--bootstrap-server", node.Addr()}, strings.Fields(line)...)
 }
 
-// run calls a tool, and interrupts it if it takes a minute.
+// run calls a tool, and interrupts it if it hangs.
 func run(t *testing.T, command func([]string, tool.IO) int, node *kafkatest.Node, line, input string, stdout io.Writer) (stderr string, exit int) {
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
+	ctx := testwait.Context(t)
 	var errs strings.Builder
 	exit = command(arguments(node, line), tool.IO{Context: ctx, Stdin: strings.NewReader(input), Stdout: stdout, Stderr: &errs})
 	return errs.String(), exit
@@ -205,7 +205,8 @@ func numberedLines(count, width int) string {
 
 func TestAllLinesArriveUnderSmallSizeLimits(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Config("message.max.bytes", "100000"), kafkatest.Config("offsets.topic.num.partitions", "1"))
+	// The producer creates each topic by writing to it, as it does for most users.
+	node := testnode.Start(t, testnode.AutoCreateTopics(), kafkatest.Config("message.max.bytes", "100000"), kafkatest.Config("offsets.topic.num.partitions", "1"))
 	for topic, c := range map[string]struct {
 		options      string
 		count, width int
@@ -224,7 +225,7 @@ func TestAllLinesArriveUnderSmallSizeLimits(t *testing.T) {
 
 func TestUndeliveredLinesAreReported(t *testing.T) {
 	t.Parallel()
-	node := kafkatest.Start(t, kafkatest.Topic("t", 1), kafkatest.Config("message.max.bytes", "30000"), kafkatest.Config("auto.create.topics.enable", "false"))
+	node := testnode.Start(t, kafkatest.Topic("t", 1), kafkatest.Config("message.max.bytes", "30000"))
 	large := "a\n" + numberedLines(1, 40_000) + "b\n"
 	for _, c := range []struct {
 		line, input string
