@@ -11,7 +11,7 @@ import (
 	"barnabas/internal/protocol/kafka"
 )
 
-var flipSeeds = flag.Int("flip-seeds", 30, "runs of the tests that flip a random bit")
+var flipSeeds = flag.Int("seeds", 30, "runs of the tests that flip a random bit")
 
 // twoEpochs commits records in two epochs and over several segments.
 func twoEpochs(c *cluster, each int) *member {

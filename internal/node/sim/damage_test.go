@@ -1,16 +1,22 @@
 package sim
 
 import (
-	"flag"
+	"cmp"
 	"testing"
 	"time"
 )
 
-var damageSeeds = flag.Uint64("damage-seeds", 4, "runs of TestDamagedMetadata")
+// damageGateSeeds is how many seeds TestDamagedMetadata runs without flags.
+const damageGateSeeds = 4
 
 // Even seeds have dynamic voters.
 func TestDamagedMetadata(t *testing.T) {
-	for seed := uint64(1); seed <= *damageSeeds; seed++ {
+	first := cmp.Or(*firstSeed, 1)
+	count := cmp.Or(*seedCount, damageGateSeeds)
+	if *firstSeed != 0 {
+		count = cmp.Or(*seedCount, 1)
+	}
+	for seed := first; seed < first+count; seed++ {
 		s := NewScenario(seed)
 		s.Voters = max(s.Voters, 3)
 		s.DynamicVoters = seed%2 == 0

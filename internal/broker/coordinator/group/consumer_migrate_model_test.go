@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -17,7 +18,7 @@ import (
 // TestMigrationModel is TestConsumerModel for a group that members of both protocols come
 // to and leave, so that it is converted again and again: see mixedCrew.
 func TestMigrationModel(t *testing.T) {
-	for seed := range uint64(*modelRuns) {
+	for seed := range cmp.Or(*seedCount, modelSeeds) {
 		if *modelSeed == 0 || *modelSeed == seed+1 {
 			newMixedCrew(t, seed+1).run(400)
 		}

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -20,7 +21,7 @@ import (
 // TestConsumerModel is TestModel for members that use the consumer protocol: see fleet.
 func TestConsumerModel(t *testing.T) {
 	seeds := slices.Collect(func(yield func(uint64) bool) {
-		for seed := range uint64(*modelRuns) {
+		for seed := range cmp.Or(*seedCount, modelSeeds) {
 			if !yield(seed + 1) {
 				return
 			}

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"maps"
@@ -15,8 +16,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-var modelSeed = flag.Uint64("group.seed", 0, "run the model with this seed alone")
-var modelRuns = flag.Int("group.runs", 150, "seeds of the model")
+var modelSeed = flag.Uint64("seed", 0, "run the model with this seed alone")
+var seedCount = flag.Uint64("seeds", 0, "how many seeds each model runs; 0 means the model's own default")
+
+// The numbers of seeds that the models run without -seeds.
+const (
+	modelSeeds   = 150
+	streamsSeeds = 40
+)
 
 // TestModel lets members of a group join, leave, crash, come back, change what they
 // read and commit, while appends fail and the coordinator is restarted, and holds
@@ -26,7 +33,7 @@ func TestModel(t *testing.T) {
 		newWorld(t, *modelSeed).run(2000)
 		return
 	}
-	for seed := range uint64(*modelRuns) {
+	for seed := range cmp.Or(*seedCount, modelSeeds) {
 		newWorld(t, seed+1).run(600)
 		if t.Failed() {
 			t.Fatalf("seed %d", seed+1)

@@ -1,7 +1,7 @@
 package group
 
 import (
-	"flag"
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -14,8 +14,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
-
-var streamsSeeds = flag.Uint64("streams-seeds", 40, "how many seeds TestStreamsModel runs")
 
 // thread is a client. It starts a task when it is told to, and closes one when it likes.
 type thread struct {
@@ -42,7 +40,7 @@ type streamsModel struct {
 // No task has two active owners, no process holds a task twice, a replay gives the live state,
 // and when the faults end every task runs.
 func TestStreamsModel(t *testing.T) {
-	for seed := range *streamsSeeds {
+	for seed := range cmp.Or(*seedCount, streamsSeeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			m := &streamsModel{rig: newStreamsRig(5), t: t, random: rand.New(rand.NewPCG(seed, 1071)), lossy: true}
 			m.streamsConfig.AssignmentInterval = time.Duration(seed%2) * time.Second
