@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"barnabas/internal/base/testwait"
 )
 
 // fixture is a running server with what it tells.
@@ -66,7 +68,7 @@ func (f *fixture) ask(method, path, body string) (int, string) {
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 30 * time.Second}
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: testwait.Limit}
 	resp, err := client.Do(req)
 	if err != nil {
 		f.t.Fatal(err)
@@ -116,7 +118,7 @@ func TestProfiles(t *testing.T) {
 // TestNamesOfOthersAreRefused: a page whose name leads to loopback reads nothing.
 func TestNamesOfOthersAreRefused(t *testing.T) {
 	f := start(t)
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: 30 * time.Second}
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: testwait.Limit}
 	for host, want := range map[string]int{
 		"evil.example": 403, "evil.example:9095": 403, "localhost.evil.example": 403,
 		"localhost": 200, "LOCALHOST:9095": 200, "127.0.0.1": 200, "[::1]:9095": 200, "[::1]": 200,
@@ -164,7 +166,7 @@ func TestCloseEndsEverything(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	if err := conn.SetDeadline(time.Now().Add(30 * time.Second)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(testwait.Limit)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := io.WriteString(conn, "GET /debug/pprof/goroutine?seconds=100 HTTP/1.1\r\nHost: localhost\r\n\r\n"); err != nil {

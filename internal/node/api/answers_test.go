@@ -2,10 +2,12 @@ package api_test
 
 import (
 	"bytes"
+	"fmt"
 	"reflect"
 	"slices"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/protocol/kafka"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -15,7 +17,7 @@ import (
 // answer is one that the codec reads to its end, and none is an error of ours.
 func TestEveryRequestIsAnswered(t *testing.T) {
 	t.Parallel()
-	n := start(t, nil)
+	n := start(t, nil, "group.initial.rebalance.delay.ms=0")
 	to := target{cluster: n.ClusterID(), topic: "a"}
 	to.id = n.conn("PLAINTEXT").create(to.topic, 1)
 	for _, table := range tables() {
@@ -27,6 +29,10 @@ func TestEveryRequestIsAnswered(t *testing.T) {
 			}
 			for version := a.Min; version <= a.Max; version++ {
 				for _, req := range about.requests(a.Key, version) {
+					// A second member of a group would wait for the session of the first to end.
+					if join, ok := req.(*kmsg.JoinGroupRequest); ok && version > 0 {
+						join.Group += fmt.Sprint(version)
+					}
 					resp, b := c.exchange(req)
 					if again := resp.AppendTo(nil); !bytes.Equal(again, b) {
 						t.Errorf("%s %d: answer of\n%x, read as\n%x", a.Name, version, b, again)
@@ -77,7 +83,7 @@ func TestBrokersAreToldAsAdvertised(t *testing.T) {
 // TestLastBrokerIsNamedWhileItStops: it is fenced then and leads nothing, but a client
 // that is told of no broker at all cannot come back.
 func TestLastBrokerIsNamedWhileItStops(t *testing.T) {
-	f := start(t, nil, "broker.heartbeat.interval.ms=60000", "broker.session.timeout.ms=180000")
+	f := start(t, nil, "broker.heartbeat.interval.ms=600000", "broker.session.timeout.ms=1800000")
 	c := f.conn("PLAINTEXT")
 	c.create("t", 1)
 	r := at(1, kmsg.NewPtrBrokerHeartbeatRequest())
@@ -86,7 +92,7 @@ func TestLastBrokerIsNamedWhileItStops(t *testing.T) {
 	if resp := ask[*kmsg.BrokerHeartbeatResponse](f.conn("CONTROLLER"), r); resp.ErrorCode != 0 || !resp.IsFenced {
 		t.Fatalf("%+v", resp)
 	}
-	eventually(t, "the broker is fenced", func() bool { return f.Image().Cluster.Broker(1).Fenced })
+	testwait.Until(t, "the broker is fenced", func() bool { return f.Image().Cluster.Broker(1).Fenced })
 	got := ask[*kmsg.MetadataResponse](c, metadata(12, "t"))
 	if len(got.Brokers) != 1 || got.Brokers[0].NodeID != 1 || got.Brokers[0].Port != int32(f.Address("PLAINTEXT").Port()) {
 		t.Errorf("the brokers are %+v", got.Brokers)
@@ -141,7 +147,7 @@ func TestPagesOfTopics(t *testing.T) {
 
 // TestMetadataByVersion has the places where versions of Metadata differ.
 func TestMetadataByVersion(t *testing.T) {
-	n := start(t, nil)
+	n := start(t, nil, autoCreate)
 	c := n.conn("PLAINTEXT")
 	id := c.create("a", 1)
 	byID := func(version int16) kmsg.MetadataResponse {
@@ -169,7 +175,7 @@ func TestMetadataByVersion(t *testing.T) {
 	if code := kafka.ErrorCode(old.Topics[0].ErrorCode); code != kafka.ErrUnknownTopicOrPartition {
 		t.Errorf("version 3, a topic that is to come: %s", code)
 	}
-	eventually(t, "the topic comes", func() bool {
+	testwait.Until(t, "the topic comes", func() bool {
 		return ask[*kmsg.MetadataResponse](c, metadata(3, "new")).Topics[0].ErrorCode == 0
 	})
 	no := metadata(4, "newer")

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/config"
 	"barnabas/internal/security/credentials/jaas"
 
@@ -40,7 +41,7 @@ func auditLines(t *testing.T, path string) string {
 func TestTheAuditLogHasLoginsDenialsAndChangesButNoSecret(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "audit.log")
-	n := start(t, nil, "barnabas.audit.file="+path, "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT", "sasl.enabled.mechanisms=PLAIN",
+	n := start(t, nil, autoCreate, "barnabas.audit.file="+path, "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT", "sasl.enabled.mechanisms=PLAIN",
 		"authorizer.class.name="+config.StandardAuthorizer, "super.users=User:admin;User:ANONYMOUS",
 		"listener.name.plaintext.plain.sasl.jaas.config="+jaas.PlainModule+" required username=admin password=p user_admin=p user_guest=p;")
 	login := func(user, password string) *conn {
@@ -53,9 +54,9 @@ func TestTheAuditLogHasLoginsDenialsAndChangesButNoSecret(t *testing.T) {
 	guest := login("guest", "p")
 	admin := login("admin", "p")
 	topic := []kmsg.CreateTopicsRequestTopic{{Topic: "t", NumPartitions: -1, ReplicationFactor: -1, Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: "retention.ms", Value: new("9000000")}}}}
-	admin.exchange(&kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 30_000, Topics: topic, ValidateOnly: true})
-	admin.exchange(&kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 30_000, Topics: topic})
-	remove := &kmsg.DeleteTopicsRequest{Version: 5, TimeoutMillis: 30_000, TopicNames: []string{"t"}}
+	admin.exchange(&kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: limitMillis, Topics: topic, ValidateOnly: true})
+	admin.exchange(&kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: limitMillis, Topics: topic})
+	remove := &kmsg.DeleteTopicsRequest{Version: 5, TimeoutMillis: limitMillis, TopicNames: []string{"t"}}
 	guest.exchange(remove)
 	guest.exchange(target{topic: "t"}.produce(9)[0])
 	admin.exchange(&kmsg.IncrementalAlterConfigsRequest{Version: 1, Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
@@ -78,7 +79,7 @@ func TestTheAuditLogHasLoginsDenialsAndChangesButNoSecret(t *testing.T) {
 		Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: "user", Name: new("u")}},
 		Ops:    []kmsg.AlterClientQuotasRequestEntryOp{{Key: "nonsense", Value: math.NaN()}},
 	}}})
-	admin.exchange(&kmsg.DeleteRecordsRequest{Version: 2, TimeoutMillis: 30_000, Topics: []kmsg.DeleteRecordsRequestTopic{
+	admin.exchange(&kmsg.DeleteRecordsRequest{Version: 2, TimeoutMillis: limitMillis, Topics: []kmsg.DeleteRecordsRequestTopic{
 		{Topic: "t", Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: -1}}},
 	}})
 	// A node's client id hides markers only together with a node's right.
@@ -92,7 +93,7 @@ func TestTheAuditLogHasLoginsDenialsAndChangesButNoSecret(t *testing.T) {
 	}
 	n.conn("CONTROLLER").exchange(remove)
 	admin.exchange(&kmsg.MetadataRequest{Version: 9, AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: new("auto")}}})
-	eventually(t, "the line of the automatic creation", func() bool {
+	testwait.Until(t, "the line of the automatic creation", func() bool {
 		data, _ := os.ReadFile(path)
 		return strings.Contains(string(data), "TOPIC:auto")
 	})

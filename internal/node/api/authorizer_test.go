@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/node/api"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/wire"
@@ -113,7 +114,7 @@ func tables() []table {
 // that allows nothing any more.
 func TestWhoMayDoNothingLearnsNothing(t *testing.T) {
 	g := &gate{}
-	n := start(t, g)
+	n := start(t, g, autoCreate)
 	c := n.conn("PLAINTEXT")
 	to := target{cluster: n.ClusterID(), topic: "classified"}
 	to.id = c.create(to.topic, 1)
@@ -211,7 +212,7 @@ func operations(v reflect.Value) []int64 {
 // could say so.
 func TestUnauthorizedProduceWithoutAcksEndsTheConnection(t *testing.T) {
 	g := &gate{}
-	n := start(t, g)
+	n := start(t, g, autoCreate)
 	to := target{topic: "classified"}
 	to.id = n.conn("PLAINTEXT").create(to.topic, 1)
 	g.allow(nothing)
@@ -228,7 +229,7 @@ func TestUnauthorizedProduceWithoutAcksEndsTheConnection(t *testing.T) {
 // else, and sends what needs it and what does not.
 func TestOneOperationAllowsWhatItIsFor(t *testing.T) {
 	g := &gate{}
-	n := start(t, g)
+	n := start(t, g, autoCreate)
 	to := target{cluster: n.ClusterID(), topic: "classified"}
 	to.id = n.conn("PLAINTEXT").create(to.topic, 1)
 	all := []kmsg.Key{kmsg.Produce, kmsg.Fetch, kmsg.ListOffsets, kmsg.Metadata, kmsg.OffsetForLeaderEpoch, kmsg.CreatePartitions,
@@ -274,7 +275,7 @@ func uniq(list []kafka.ErrorCode) []kafka.ErrorCode {
 // request is refused.
 func TestTransactionsNeedTheRightToTheirId(t *testing.T) {
 	g := &gate{}
-	n := start(t, g)
+	n := start(t, g, autoCreate)
 	to := target{topic: "classified"}
 	c := n.conn("PLAINTEXT")
 	to.id = c.create(to.topic, 1)
@@ -305,7 +306,7 @@ func TestTransactionsNeedTheRightToTheirId(t *testing.T) {
 // topic, or that of idempotent writing (KIP-679).
 func TestIdsForWhoMayWriteSomewhere(t *testing.T) {
 	g := &gate{}
-	n := start(t, g)
+	n := start(t, g, autoCreate)
 	n.conn("PLAINTEXT").create("a", 1)
 	c := n.conn("PLAINTEXT")
 	for _, rule := range []struct {
@@ -335,7 +336,7 @@ func TestIdsForWhoMayWriteSomewhere(t *testing.T) {
 // TestAutoCreationNeedsTheRightToCreate on the topic or on the cluster.
 func TestAutoCreationNeedsTheRightToCreate(t *testing.T) {
 	g := &gate{}
-	n := start(t, g)
+	n := start(t, g, autoCreate)
 	c := n.conn("PLAINTEXT")
 	codeOf := func(name string) kafka.ErrorCode {
 		r := metadata(9, name)
@@ -356,5 +357,5 @@ func TestAutoCreationNeedsTheRightToCreate(t *testing.T) {
 	if got := codeOf("yours"); got != kafka.ErrTopicAuthorizationFailed {
 		t.Errorf("who may create another topic: %s", got)
 	}
-	eventually(t, "created", func() bool { return codeOf("mine") == kafka.ErrNone })
+	testwait.Until(t, "created", func() bool { return codeOf("mine") == kafka.ErrNone })
 }

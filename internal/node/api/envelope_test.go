@@ -23,7 +23,7 @@ func envelope(req kmsg.Request) *kmsg.EnvelopeRequest {
 }
 
 func createRequest(topic string) *kmsg.CreateTopicsRequest {
-	return &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: 30_000, Topics: []kmsg.CreateTopicsRequestTopic{{Topic: topic, NumPartitions: 1, ReplicationFactor: 1}}}
+	return &kmsg.CreateTopicsRequest{Version: 7, TimeoutMillis: limitMillis, Topics: []kmsg.CreateTopicsRequestTopic{{Topic: topic, NumPartitions: 1, ReplicationFactor: 1}}}
 }
 
 // creators records who was asked about when a topic is created.

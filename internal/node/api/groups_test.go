@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/protocol/kafka"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,7 +17,7 @@ func (c *conn) coordinated(group string) {
 	f.CoordinatorKeys = []string{group}
 	d := at(5, kmsg.NewPtrDescribeGroupsRequest())
 	d.Groups = []string{group}
-	eventually(c.t, "a coordinator", func() bool {
+	testwait.Until(c.t, "a coordinator", func() bool {
 		return ask[*kmsg.FindCoordinatorResponse](c, f).Coordinators[0].ErrorCode == 0 &&
 			ask[*kmsg.DescribeGroupsResponse](c, d).Groups[0].ErrorCode == 0
 	})

@@ -17,7 +17,7 @@ import (
 func (c *conn) createHeld(name string) kafka.UUID {
 	c.t.Helper()
 	r := at(7, kmsg.NewPtrCreateTopicsRequest())
-	r.TimeoutMillis = 30_000
+	r.TimeoutMillis = limitMillis
 	r.Topics = []kmsg.CreateTopicsRequestTopic{{
 		Topic: name, NumPartitions: 1, ReplicationFactor: 1,
 		Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: kafka.RestoreInProgressKey, Value: kmsg.StringPtr("true")}},
@@ -40,7 +40,7 @@ func TestImportIsAuthorizedAndAudited(t *testing.T) {
 		t.Helper()
 		r := at(version, kmsg.NewPtrProduceRequest())
 		r.Acks = acks
-		r.TimeoutMillis = 30_000
+		r.TimeoutMillis = limitMillis
 		r.Topics = []kmsg.ProduceRequestTopic{{Topic: "a", TopicID: id, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: record.AppendEmpty(nil, 0, 9, 1)}}}}
 		p := ask[*kmsg.ProduceResponse](c, r).Topics[0].Partitions[0]
 		if got := fmt.Sprint(kafka.ErrorCode(p.ErrorCode), " ", p.BaseOffset); got != want {

@@ -2,7 +2,6 @@ package api_test
 
 import (
 	"cmp"
-	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -11,9 +10,12 @@ import (
 	"net"
 	"net/netip"
 	"os"
+	"slices"
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testrun"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/config"
 	"barnabas/internal/node"
 	"barnabas/internal/protocol/kafka"
@@ -23,8 +25,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// patience is how long a test waits for something that has to come.
-const patience = 30 * time.Second
+// limitMillis is the timeout of a request that a test does not expect to reach.
+const limitMillis = int32(testwait.Limit / time.Millisecond)
+
+// autoCreate is the setting of a test that needs automatic topic creation, or shows that it does not happen.
+const autoCreate = "auto.create.topics.enable=true"
 
 // fixture is a node in this process.
 type fixture struct {
@@ -47,8 +52,8 @@ func start(t *testing.T, authorizer security.Authorizer, overrides ...string) *f
 // launch starts a node on a folder and does not wait.
 func launch(t *testing.T, dir string, with func(*node.Options), overrides ...string) *fixture {
 	t.Helper()
-	c, _, err := config.Load(config.Options{Environ: []string{"HOME=" + dir}, Overrides: append([]string{
-		"log.dirs=" + dir, "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0", "barnabas.admin.listener=none"}, overrides...)})
+	c, _, err := config.Load(config.Options{Environ: []string{"HOME=" + dir}, Overrides: slices.Concat(testrun.NodeSettings(), []string{
+		"log.dirs=" + dir, "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0", "barnabas.admin.listener=none"}, overrides)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,7 +74,7 @@ func (f *fixture) awaitServing() {
 	case <-f.Serving():
 	case <-f.Failed():
 		f.t.Fatal(f.Failure())
-	case <-time.After(patience):
+	case <-time.After(testwait.Limit):
 		f.t.Fatal("not serving")
 	}
 }
@@ -77,9 +82,7 @@ func (f *fixture) awaitServing() {
 // stop stops the node; it may be called again.
 func (f *fixture) stop() {
 	f.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	if err := f.Stop(ctx); err != nil {
+	if err := f.Stop(testwait.Context(f.t)); err != nil {
 		f.t.Error(err)
 	}
 }
@@ -93,7 +96,7 @@ type conn struct {
 
 func dial(t *testing.T, to netip.AddrPort) *conn {
 	t.Helper()
-	c, err := net.DialTimeout("tcp", to.String(), patience)
+	c, err := net.DialTimeout("tcp", to.String(), testwait.Limit)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -124,7 +127,7 @@ func (c *conn) try(req kmsg.Request) (kmsg.Response, []byte, error) {
 	if _, err := c.Write(frame); err != nil {
 		return nil, nil, err
 	}
-	if err := c.SetReadDeadline(time.Now().Add(patience)); err != nil {
+	if err := c.SetReadDeadline(time.Now().Add(testwait.Limit)); err != nil {
 		return nil, nil, err
 	}
 	var length [4]byte
@@ -162,7 +165,7 @@ func at[R kmsg.Request](version int16, req R) R {
 func (c *conn) create(name string, partitions int32) kafka.UUID {
 	c.t.Helper()
 	r := at(7, kmsg.NewPtrCreateTopicsRequest())
-	r.TimeoutMillis = 30_000
+	r.TimeoutMillis = limitMillis
 	rt := kmsg.NewCreateTopicsRequestTopic()
 	rt.Topic, rt.NumPartitions, rt.ReplicationFactor = name, partitions, 1
 	r.Topics = append(r.Topics, rt)
@@ -186,7 +189,7 @@ func metadata(version int16, names ...string) *kmsg.MetadataRequest {
 // awaitEnd waits until the node ends the connection, without an answer.
 func (c *conn) awaitEnd() {
 	c.t.Helper()
-	if err := c.SetReadDeadline(time.Now().Add(patience)); err != nil {
+	if err := c.SetReadDeadline(time.Now().Add(testwait.Limit)); err != nil {
 		c.t.Fatal(err)
 	}
 	if n, err := c.Read(make([]byte, 1)); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
@@ -196,14 +199,4 @@ func (c *conn) awaitEnd() {
 
 func addrPort(host string, port uint16) netip.AddrPort {
 	return netip.AddrPortFrom(netip.MustParseAddr(host), port)
-}
-
-// eventually waits until cond holds.
-func eventually(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !cond(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("not after %v: %s", patience, what)
-		}
-	}
 }

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/security"
 	"barnabas/internal/security/credentials/jaas"
@@ -73,7 +74,7 @@ func TestAClientWithATokenCannotUseTheTokenRequests(t *testing.T) {
 	create := &kmsg.CreateDelegationTokenRequest{Version: 3, MaxLifetimeMillis: -1}
 	describe := &kmsg.DescribeDelegationTokenRequest{Version: 3}
 	token := ask[*kmsg.CreateDelegationTokenResponse](c, create)
-	eventually(t, "the broker knows the token", func() bool { return len(ask[*kmsg.DescribeDelegationTokenResponse](c, describe).TokenDetails) == 1 })
+	testwait.Until(t, "the broker knows the token", func() bool { return len(ask[*kmsg.DescribeDelegationTokenResponse](c, describe).TokenDetails) == 1 })
 
 	c = n.conn("PLAINTEXT")
 	c.exchange(&kmsg.SASLHandshakeRequest{Version: 1, Mechanism: "SCRAM-SHA-256"})

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/protocol/kafka"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -70,13 +71,13 @@ func (c *conn) createAssigned(name string, replicas ...[]int32) kafka.UUID {
 	for i, list := range replicas {
 		topic.ReplicaAssignment = append(topic.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: list})
 	}
-	r.TimeoutMillis = 30_000
+	r.TimeoutMillis = limitMillis
 	r.Topics = []kmsg.CreateTopicsRequestTopic{topic}
 	created := ask[*kmsg.CreateTopicsResponse](c, r).Topics[0]
 	if created.ErrorCode != 0 {
 		c.t.Fatalf("create %s: %v", name, kafka.ErrorCode(created.ErrorCode))
 	}
-	eventually(c.t, "the topic is known", func() bool { return len(c.partitions(12, name)) == len(replicas) })
+	testwait.Until(c.t, "the topic is known", func() bool { return len(c.partitions(12, name)) == len(replicas) })
 	return created.TopicID
 }
 
@@ -91,7 +92,7 @@ func (c *conn) partitions(version int16, topic string) (out []string) {
 // amongOthers are the settings of a node with brokers that send no heartbeats: they stay
 // unfenced, and a stop does not wait for them.
 var amongOthers = []string{
-	"broker.session.timeout.ms=600000", "controlled.shutdown.enable=false", "auto.create.topics.enable=false",
+	"broker.session.timeout.ms=600000", "controlled.shutdown.enable=false",
 	"barnabas.fast.failover.enable=false", // the other brokers have no address to probe
 }
 
@@ -104,7 +105,7 @@ func TestMetadataOfBrokersThatAClientCannotReach(t *testing.T) {
 	c.createAssigned("t", []int32{1, 2}, []int32{3, 1})
 	c.createAssigned("alone", []int32{2})
 	fenced.setFenced(true)
-	eventually(t, "broker 2 is gone", func() bool { return len(ask[*kmsg.MetadataResponse](c, metadata(12)).Brokers) == 1 })
+	testwait.Until(t, "broker 2 is gone", func() bool { return len(ask[*kmsg.MetadataResponse](c, metadata(12)).Brokers) == 1 })
 	for version, want := range map[int16]string{
 		0:  "[REPLICA_NOT_AVAILABLE 1 [1] [1] [] LEADER_NOT_AVAILABLE -1 [1] [1] []]",
 		5:  "[NONE 1 [1 2] [1] [2] LEADER_NOT_AVAILABLE -1 [3 1] [3 1] [3]]",

@@ -33,7 +33,9 @@ func (g target) requests(key kmsg.Key, version int16) []kmsg.Request {
 	case *kmsg.DeleteTopicsRequest:
 		return g.deleteTopics(version)
 	case *kmsg.InitProducerIDRequest:
-		r.ProducerID, r.ProducerEpoch, r.TransactionTimeoutMillis = -1, -1, 60_000
+		r.ProducerID = -1
+		r.ProducerEpoch = -1
+		r.TransactionTimeoutMillis = limitMillis
 		transactional := *r
 		transactional.TransactionalID = kmsg.StringPtr("tx")
 		return []kmsg.Request{r, &transactional}
@@ -105,7 +107,7 @@ func (g target) fill(r kmsg.Request) {
 		r.Topics = []kmsg.OffsetForLeaderEpochRequestTopic{{Topic: g.topic, Partitions: []kmsg.OffsetForLeaderEpochRequestTopicPartition{p}}}
 	case *kmsg.DeleteRecordsRequest:
 		r.Topics = []kmsg.DeleteRecordsRequestTopic{{Topic: g.topic, Partitions: []kmsg.DeleteRecordsRequestTopicPartition{{Offset: -1}}}}
-		r.TimeoutMillis = 30_000
+		r.TimeoutMillis = limitMillis
 	case *kmsg.AlterReplicaLogDirsRequest:
 		r.Dirs = []kmsg.AlterReplicaLogDirsRequestDir{{Dir: "/data", Topics: []kmsg.AlterReplicaLogDirsRequestDirTopic{{Topic: g.topic, Partitions: []int32{0}}}}}
 	case *kmsg.DescribeLogDirsRequest:
@@ -129,10 +131,13 @@ func (g target) fill(r kmsg.Request) {
 	case *kmsg.CreateTopicsRequest:
 		t := kmsg.NewCreateTopicsRequestTopic()
 		t.Topic, t.NumPartitions, t.ReplicationFactor = "new", 1, 1
-		r.Topics, r.TimeoutMillis, r.ValidateOnly = append(r.Topics, t), 30_000, true
+		r.Topics = append(r.Topics, t)
+		r.TimeoutMillis = limitMillis
+		r.ValidateOnly = true
 	case *kmsg.CreatePartitionsRequest:
 		r.Topics = []kmsg.CreatePartitionsRequestTopic{{Topic: g.topic, Count: 5}}
-		r.TimeoutMillis, r.ValidateOnly = 30_000, true
+		r.TimeoutMillis = limitMillis
+		r.ValidateOnly = true
 	case *kmsg.DescribeClusterRequest:
 		r.IncludeClusterAuthorizedOperations = true
 	case *kmsg.AlterUserSCRAMCredentialsRequest:
@@ -200,7 +205,8 @@ func (g target) produce(version int16) []kmsg.Request {
 		if err != nil {
 			panic(err)
 		}
-		r.Acks, r.TimeoutMillis = -1, 30_000
+		r.Acks = -1
+		r.TimeoutMillis = limitMillis
 		r.Topics = []kmsg.ProduceRequestTopic{{Topic: g.topic, TopicID: g.id, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: bytes}}}}
 		return r
 	}
@@ -236,7 +242,8 @@ func (g target) metadata(version int16) []kmsg.Request {
 
 func (g target) deleteTopics(version int16) []kmsg.Request {
 	byName, byID := at(version, kmsg.NewPtrDeleteTopicsRequest()), at(version, kmsg.NewPtrDeleteTopicsRequest())
-	byName.TimeoutMillis, byID.TimeoutMillis = 30_000, 30_000
+	byName.TimeoutMillis = limitMillis
+	byID.TimeoutMillis = limitMillis
 	byName.TopicNames = []string{g.topic}
 	byName.Topics = []kmsg.DeleteTopicsRequestTopic{{Topic: &g.topic}}
 	byID.Topics = []kmsg.DeleteTopicsRequestTopic{{TopicID: g.id}}

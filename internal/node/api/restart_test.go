@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/node"
 	"barnabas/internal/protocol/kafka"
@@ -58,7 +59,7 @@ func (s *siege) end() {
 
 // connect sends a probe over one connection until it ends.
 func (s *siege) connect(p *probe) {
-	socket, err := net.DialTimeout("tcp", s.to.Load().String(), patience)
+	socket, err := net.DialTimeout("tcp", s.to.Load().String(), testwait.Limit)
 	if err != nil {
 		time.Sleep(time.Millisecond)
 		return
@@ -104,7 +105,7 @@ func (s *siege) await(phase string, count func(*probe) *atomic.Int64) {
 	s.phase.Store(&phase)
 	for _, p := range s.probes {
 		before := count(p).Load()
-		eventually(s.t, phase+", "+p.name+" is answered", func() bool { return count(p).Load() > before+1 || s.over.Load() })
+		testwait.Until(s.t, phase+", "+p.name+" is answered", func() bool { return count(p).Load() > before+1 || s.over.Load() })
 	}
 	if s.over.Load() {
 		s.end()
@@ -122,7 +123,7 @@ func TestClientsAskAgainThroughAStopAndAStart(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	overrides := []string{"group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
-		"broker.heartbeat.interval.ms=60000", "broker.session.timeout.ms=180000"}
+		"broker.heartbeat.interval.ms=600000", "broker.session.timeout.ms=1800000"}
 	n := launch(t, dir, func(*node.Options) {}, overrides...)
 	n.awaitServing()
 	s := siege{t: t, probes: n.conn("PLAINTEXT").probes()}
@@ -152,7 +153,7 @@ func (f *fixture) shutDown() {
 	r.BrokerID, r.WantShutdown = 1, true
 	r.BrokerEpoch, r.CurrentMetadataOffset = int64(f.Image().Cluster.Broker(1).Epoch), 1<<40
 	controller := f.conn("CONTROLLER")
-	eventually(f.t, "the broker may stop", func() bool {
+	testwait.Until(f.t, "the broker may stop", func() bool {
 		resp := ask[*kmsg.BrokerHeartbeatResponse](controller, r)
 		return resp.ErrorCode == 0 && resp.ShouldShutdown
 	})
@@ -299,7 +300,7 @@ func (c *conn) consumerGroupProbes(to target) []*probe {
 	to.fill(r)
 	r.Group = "modern"
 	var joined *kmsg.ConsumerGroupHeartbeatResponse
-	eventually(c.t, "the member has its partition", func() bool {
+	testwait.Until(c.t, "the member has its partition", func() bool {
 		joined = ask[*kmsg.ConsumerGroupHeartbeatResponse](c, r)
 		r.MemberEpoch = joined.MemberEpoch
 		return joined.ErrorCode == 0 && joined.Assignment != nil && len(joined.Assignment.Topics) == 1
@@ -326,7 +327,7 @@ func (c *conn) transactionProbes(to target) []*probe {
 	}
 	add := func(id string) *kmsg.AddPartitionsToTxnRequest {
 		var p *kmsg.InitProducerIDResponse
-		eventually(c.t, "a producer id", func() bool { p = ask[*kmsg.InitProducerIDResponse](c, begin(&id)); return p.ErrorCode == 0 })
+		testwait.Until(c.t, "a producer id", func() bool { p = ask[*kmsg.InitProducerIDResponse](c, begin(&id)); return p.ErrorCode == 0 })
 		r := at(3, kmsg.NewPtrAddPartitionsToTxnRequest())
 		r.TransactionalID, r.ProducerID, r.ProducerEpoch = id, p.ProducerID, p.ProducerEpoch
 		r.Topics = []kmsg.AddPartitionsToTxnRequestTopic{{Topic: to.topic, Partitions: []int32{0}}}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/config"
 	"barnabas/internal/node/api"
 	"barnabas/internal/protocol/kafka"
@@ -73,7 +74,7 @@ func TestListsOmitWhatTheClientMayNotDescribe(t *testing.T) {
 	c.exchange(to.requests(kmsg.OffsetCommit, 9)[0])
 	const id = "payments"
 	var producer *kmsg.InitProducerIDResponse
-	eventually(t, "a producer id", func() bool {
+	testwait.Until(t, "a producer id", func() bool {
 		c.exchange(&kmsg.FindCoordinatorRequest{Version: 3, CoordinatorType: 1, CoordinatorKey: id})
 		producer = ask[*kmsg.InitProducerIDResponse](c,
 			&kmsg.InitProducerIDRequest{Version: 4, TransactionalID: new(id), TransactionTimeoutMillis: 600_000, ProducerID: -1, ProducerEpoch: -1})
@@ -95,7 +96,7 @@ func TestListsOmitWhatTheClientMayNotDescribe(t *testing.T) {
 			return bytes.Contains(answer, []byte(list.name))
 		}
 		g.allow(allBut(list.resource))
-		eventually(t, kmsg.NameForKey(list.req.Key())+" shows "+list.name, shown)
+		testwait.Until(t, kmsg.NameForKey(list.req.Key())+" shows "+list.name, shown)
 		g.allow(allBut(list.resource, kmsg.ACLOperationDescribe))
 		if shown() {
 			t.Errorf("%s shows %s", kmsg.NameForKey(list.req.Key()), list.name)
@@ -118,7 +119,7 @@ func TestARegularExpressionAssignsOnlyTopicsThatTheMemberMayDescribe(t *testing.
 	beat.SubscribedTopicRegex = new("t-.*")
 	beat.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
 	var resp *kmsg.ConsumerGroupHeartbeatResponse
-	eventually(t, "an assignment", func() bool {
+	testwait.Until(t, "an assignment", func() bool {
 		resp = ask[*kmsg.ConsumerGroupHeartbeatResponse](c, beat)
 		beat.MemberEpoch = resp.MemberEpoch
 		return resp.Assignment != nil && len(resp.Assignment.Topics) > 0
@@ -198,7 +199,7 @@ func TestDescribeACLsSelectsByEachFieldAndKeepsPatternsApart(t *testing.T) {
 		return found
 	}
 	var listed []kmsg.CreateACLsRequestCreation
-	eventually(t, "all ACLs", func() bool {
+	testwait.Until(t, "all ACLs", func() bool {
 		listed = describe(&kmsg.DescribeACLsRequest{ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
 			Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny})
 		return len(listed) == len(all)

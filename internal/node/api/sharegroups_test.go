@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/protocol/kafka"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -20,7 +21,7 @@ func TestShareGroupFromResetToDeletion(t *testing.T) {
 	to := target{topic: "t"}
 	to.id = c.create("t", 2)
 	c.coordinated(id)
-	eventually(t, "a record", func() bool {
+	testwait.Until(t, "a record", func() bool {
 		return ask[*kmsg.ProduceResponse](c, to.produce(9)[0]).Topics[0].Partitions[0].ErrorCode == 0
 	})
 	offsets := func() []kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition {
@@ -35,7 +36,7 @@ func TestShareGroupFromResetToDeletion(t *testing.T) {
 	ask[*kmsg.AlterShareGroupOffsetsResponse](c, &kmsg.AlterShareGroupOffsetsRequest{GroupID: id,
 		Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{{Topic: "t", Partitions: make([]kmsg.AlterShareGroupOffsetsRequestTopicPartition, 1)}}})
 	heartbeat := &kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: id, MemberID: "m", SubscribedTopicNames: []string{"t"}}
-	eventually(t, "both partitions", func() bool {
+	testwait.Until(t, "both partitions", func() bool {
 		assigned := ask[*kmsg.ShareGroupHeartbeatResponse](c, heartbeat).Assignment.TopicPartitions
 		return len(assigned) == 1 && len(assigned[0].Partitions) == 2
 	})
@@ -61,9 +62,9 @@ func TestShareGroupsNeedTheirFeatureLevel(t *testing.T) {
 	n := start(t, nil)
 	c := n.conn("PLAINTEXT")
 	const safeDowngrade = 2
-	ask[*kmsg.UpdateFeaturesResponse](c, &kmsg.UpdateFeaturesRequest{Version: 1, TimeoutMillis: 30_000,
+	ask[*kmsg.UpdateFeaturesResponse](c, &kmsg.UpdateFeaturesRequest{Version: 1, TimeoutMillis: limitMillis,
 		FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: kafka.FeatureShare, UpgradeType: safeDowngrade}}})
-	eventually(t, "share.version 0", func() bool { return n.Image().Features.Level(kafka.FeatureShare) == 0 })
+	testwait.Until(t, "share.version 0", func() bool { return n.Image().Features.Level(kafka.FeatureShare) == 0 })
 	for _, key := range []kmsg.Key{
 		kmsg.ShareGroupHeartbeat, kmsg.ShareGroupDescribe, kmsg.DescribeShareGroupOffsets, kmsg.AlterShareGroupOffsets, kmsg.DeleteShareGroupOffsets,
 	} {

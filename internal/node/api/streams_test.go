@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/protocol/kafka"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -14,6 +15,7 @@ import (
 // startStreams starts a node that coordinates the group "app" and has the topic "in".
 func startStreams(t *testing.T, g *gate, partitions int32, overrides ...string) *conn {
 	n := start(t, g, append([]string{
+		autoCreate, // which must not create a missing source topic
 		"offsets.topic.num.partitions=1",
 		"group.streams.initial.rebalance.delay.ms=0",
 		"group.streams.assignment.interval.ms=0",
@@ -44,7 +46,7 @@ func streamsJoin(group, source string, changelogs ...kmsg.TopicInfo) *kmsg.Strea
 func (c *conn) beatUntil(join *kmsg.StreamsGroupHeartbeatRequest, done func(status string) bool) {
 	c.t.Helper()
 	req := join
-	eventually(c.t, "the wanted status", func() bool {
+	testwait.Until(c.t, "the wanted status", func() bool {
 		resp := ask[*kmsg.StreamsGroupHeartbeatResponse](c, req)
 		if resp.ErrorCode != 0 || resp.TopologyDescriptionRequired {
 			c.t.Fatalf("heartbeat: %+v", resp)
@@ -73,7 +75,7 @@ func TestStreamsTopicsAreCreatedWithTheTopologysConfigs(t *testing.T) {
 	store := kmsg.TopicInfo{Topic: "store", Configs: []kmsg.TopicInfoConfig{{Key: "cleanup.policy", Value: "compact"}}}
 	c.beatUntil(streamsJoin("app", "in", store), noStatus)
 	// The coordinator sees a new topic a moment before Metadata responses have it.
-	eventually(t, "the changelog is listed", func() bool { return c.partitionsOf("store") > 0 })
+	testwait.Until(t, "the changelog is listed", func() bool { return c.partitionsOf("store") > 0 })
 	if n := c.partitionsOf("store"); n != 3 {
 		t.Errorf("the changelog has %d partitions, want 3", n)
 	}
@@ -94,7 +96,7 @@ func TestStreamsTopicsAreCreatedInSeveralRequests(t *testing.T) {
 	second := kmsg.TopicInfo{Topic: "b", Configs: configs}
 	join := streamsJoin("app", "in", first, second)
 	ask[*kmsg.StreamsGroupHeartbeatResponse](c, join)
-	eventually(t, "the first topic", func() bool { return c.partitionsOf("a") == 1 })
+	testwait.Until(t, "the first topic", func() bool { return c.partitionsOf("a") == 1 })
 	if c.partitionsOf("b") != 0 {
 		t.Error("one heartbeat created both topics")
 	}
@@ -110,7 +112,7 @@ func TestStreamsStatusNamesFailedCreationsUntilTheyAreTriedAgain(t *testing.T) {
 		return strings.Contains(status, "; Creation failed: ") &&
 			strings.Contains(status, "a_b (Topic 'a_b' collides") && strings.Contains(status, "wide (Unable to replicate")
 	})
-	ask[*kmsg.DeleteTopicsResponse](c, &kmsg.DeleteTopicsRequest{Version: 5, TopicNames: []string{"a.b"}, TimeoutMillis: 30_000})
+	ask[*kmsg.DeleteTopicsResponse](c, &kmsg.DeleteTopicsRequest{Version: 5, TopicNames: []string{"a.b"}, TimeoutMillis: limitMillis})
 	c.beatUntil(join, func(status string) bool {
 		return strings.HasPrefix(status, "Internal topics are missing: wide; Creation failed: wide (")
 	})
@@ -171,7 +173,7 @@ func TestStreamsTopologyMustNotNameInternalOrInvalidTopics(t *testing.T) {
 func TestStreamsGroupsCanBeSwitchedOff(t *testing.T) {
 	t.Parallel()
 	byFeature := startStreams(t, &gate{}, 1)
-	ask[*kmsg.UpdateFeaturesResponse](byFeature, &kmsg.UpdateFeaturesRequest{Version: 2, TimeoutMillis: 30_000,
+	ask[*kmsg.UpdateFeaturesResponse](byFeature, &kmsg.UpdateFeaturesRequest{Version: 2, TimeoutMillis: limitMillis,
 		FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: kafka.FeatureStreams, UpgradeType: 2}}})
 	byConfig := startStreams(t, &gate{}, 1, "group.coordinator.rebalance.protocols=classic,consumer")
 	for _, c := range []*conn{byFeature, byConfig} {

@@ -2,10 +2,10 @@ package api_test
 
 import (
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -69,7 +69,7 @@ func TestProducersAndConsumersAreThrottled(t *testing.T) {
 func TestRequestTimeIsThrottledForOneWindow(t *testing.T) {
 	n := longWindows(t)
 	n.setQuota("user", "request_percentage", 1e-12)
-	eventually(t, "a throttle time", func() bool {
+	testwait.Until(t, "a throttle time", func() bool {
 		return ask[*kmsg.MetadataResponse](n.conn("PLAINTEXT"), metadata(12)).ThrottleMillis == 60_000
 	})
 	if r := ask[*kmsg.ApiVersionsResponse](n.conn("PLAINTEXT"), &kmsg.ApiVersionsRequest{Version: 2}); r.ThrottleMillis != 60_000 {
@@ -83,7 +83,7 @@ func TestMutationsAreRefusedInDebt(t *testing.T) {
 	n.setQuota("user", "controller_mutation_rate", 0.01)
 	n.conn("PLAINTEXT").create("a", 5)
 	create := func(version int16, validateOnly bool) *kmsg.CreateTopicsResponse {
-		return ask[*kmsg.CreateTopicsResponse](n.conn("PLAINTEXT"), &kmsg.CreateTopicsRequest{Version: version, TimeoutMillis: 30_000, ValidateOnly: validateOnly,
+		return ask[*kmsg.CreateTopicsResponse](n.conn("PLAINTEXT"), &kmsg.CreateTopicsRequest{Version: version, TimeoutMillis: limitMillis, ValidateOnly: validateOnly,
 			Topics: []kmsg.CreateTopicsRequestTopic{{Topic: "b", NumPartitions: 1, ReplicationFactor: 1}}})
 	}
 	const refused = int16(kafka.ErrThrottlingQuotaExceeded)
@@ -96,8 +96,8 @@ func TestMutationsAreRefusedInDebt(t *testing.T) {
 	if r := create(5, false); r.Topics[0].ErrorCode != 0 || r.ThrottleMillis == 0 {
 		t.Errorf("version 5: %+v", r)
 	}
-	grown := ask[*kmsg.CreatePartitionsResponse](n.conn("PLAINTEXT"), &kmsg.CreatePartitionsRequest{Version: 3, TimeoutMillis: 30_000, Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "a", Count: 6}}})
-	deleted := ask[*kmsg.DeleteTopicsResponse](n.conn("PLAINTEXT"), &kmsg.DeleteTopicsRequest{Version: 5, TimeoutMillis: 30_000, TopicNames: []string{"a"}})
+	grown := ask[*kmsg.CreatePartitionsResponse](n.conn("PLAINTEXT"), &kmsg.CreatePartitionsRequest{Version: 3, TimeoutMillis: limitMillis, Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "a", Count: 6}}})
+	deleted := ask[*kmsg.DeleteTopicsResponse](n.conn("PLAINTEXT"), &kmsg.DeleteTopicsRequest{Version: 5, TimeoutMillis: limitMillis, TopicNames: []string{"a"}})
 	if grown.Topics[0].ErrorCode != refused || deleted.Topics[0].ErrorCode != refused {
 		t.Errorf("%+v %+v", grown, deleted)
 	}
@@ -107,10 +107,13 @@ func TestConnectionsOverTheirQuotaAreClosed(t *testing.T) {
 	t.Parallel()
 	n := start(t, nil, "quota.window.num=2")
 	n.setQuota("ip", "connection_creation_rate", 1)
-	for deadline := time.Now().Add(patience); time.Now().Before(deadline); {
-		if _, _, err := n.conn("PLAINTEXT").try(metadata(12)); err != nil {
-			return
+	// Each attempt opens a burst of connections, because a rate that pauses between them may stay within the quota.
+	testwait.Until(t, "a connection to be closed", func() bool {
+		for range 10 {
+			if _, _, err := n.conn("PLAINTEXT").try(metadata(12)); err != nil {
+				return true
+			}
 		}
-	}
-	t.Error("every connection was served")
+		return false
+	})
 }

@@ -10,6 +10,7 @@ import (
 	"crypto/x509/pkix"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"math/big"
 	"strings"
@@ -20,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/base/race"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/security"
 )
@@ -155,10 +157,8 @@ func TestFailedSASLEndsTheConnection(t *testing.T) {
 		t.Errorf("%d %s", r.ErrorCode, *r.ErrorMessage)
 	}
 	c.closed()
-	eventually(t, "the cause in the log", func() bool { return strings.Contains(s.log.String(), "no such user") })
-	if n := s.Stats().Listeners[0].AuthenticationFailed.Load(); n != 2 {
-		t.Errorf("%d failures were counted", n)
-	}
+	s.log.Await(t, "no such user")
+	testwait.Equal(t, "the failures", 2, s.Stats().Listeners[0].AuthenticationFailed.Load)
 }
 
 func TestKerberosTokenWithoutHandshakeIsExplained(t *testing.T) {
@@ -166,7 +166,7 @@ func TestKerberosTokenWithoutHandshakeIsExplained(t *testing.T) {
 	c := s.dial(t)
 	c.send([]byte("\x00\x00\x00\x0f\x60\x0d\x06\x09\x2a\x86\x48\x86\xf7\x12\x01\x02\x02\x01\x00"))
 	c.closed()
-	eventually(t, "the cause in the log", func() bool { return strings.Contains(s.log.String(), "Kerberos token without SaslHandshake") })
+	s.log.Await(t, "Kerberos token without SaslHandshake")
 }
 
 // challengingExchange refuses in a reply, as OAUTHBEARER does.
@@ -194,12 +194,8 @@ func TestRefusalInAChallengeCountsOnce(t *testing.T) {
 		if err := c.Close(); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, "the cause in the log", func() bool {
-			return strings.Contains(s.log.String(), "authentication failed: A: the token has expired")
-		})
-		if n := s.Stats().Listeners[0].AuthenticationFailed.Load(); n != 1 {
-			t.Errorf("%d failures were counted after %d messages", n, messages)
-		}
+		s.log.Await(t, "authentication failed: A: the token has expired")
+		testwait.Equal(t, fmt.Sprintf("the failures after %d messages", messages), 1, s.Stats().Listeners[0].AuthenticationFailed.Load)
 	}
 }
 
@@ -263,7 +259,7 @@ func TestUnauthenticatedConnectionsHoldLittle(t *testing.T) {
 		c.handshake(1, "A")
 		c.send(message[:len(message)-1])
 	}
-	eventually(t, "all bytes", func() bool { return s.Stats().Listeners[0].BytesIn.Load() >= count*int64(len(message)) })
+	testwait.Until(t, "all bytes", func() bool { return s.Stats().Listeners[0].BytesIn.Load() >= count*int64(len(message)) })
 	if each := (heapInUse() - before) / count; each > 64<<10 && !race.Enabled {
 		t.Errorf("%d bytes for each connection", each)
 	}
@@ -276,6 +272,7 @@ func TestAuthenticationHasADeadline(t *testing.T) {
 		secure(o)
 		withSASL(0)(o)
 		o.sleepAfter = time.Millisecond
+		o.AuthTimeout = 0 // the default
 		o.Now = func() time.Time { return time.Now().Add(time.Duration(skew.Load())) }
 	})
 	silent := s.dial(t)
@@ -343,7 +340,7 @@ func TestCertificatesNameThePrincipal(t *testing.T) {
 		}
 	}
 	for _, cause := range []string{"unknown authority", "longer than", "does not use TLS"} {
-		eventually(t, cause, func() bool { return strings.Contains(s.log.String(), cause) })
+		s.log.Await(t, cause)
 	}
 }
 
@@ -352,7 +349,7 @@ func TestClientWithoutSASLIsNamedInTheLog(t *testing.T) {
 	c := s.dial(t)
 	c.send(frame(1, metadata()))
 	c.closed()
-	eventually(t, "a log line", func() bool { return strings.Contains(s.log.String(), "connection closed") })
+	s.log.Await(t, "connection closed")
 	if got := s.log.String(); !strings.Contains(got, "Metadata before authentication; the client needs security.protocol=SASL_PLAINTEXT") {
 		t.Error(got)
 	}

@@ -3,6 +3,8 @@ package network
 import (
 	"net"
 	"testing"
+
+	"barnabas/internal/base/testwait"
 )
 
 func TestAHeldRequestLeavesTheGoroutineWithTheClient(t *testing.T) {
@@ -11,7 +13,7 @@ func TestAHeldRequestLeavesTheGoroutineWithTheClient(t *testing.T) {
 	c := s.dial(t)
 	c.send(frame(1, metadata()))
 	first := <-held
-	eventually(t, "the goroutine waits for the client", func() bool {
+	testwait.Until(t, "the goroutine waits for the client", func() bool {
 		return anyConnection(s, func(c *Conn) bool { return c.parked && c.head != nil })
 	})
 	if balance := first.conn.account.Balance(); balance != first.charge {
@@ -23,7 +25,7 @@ func TestAHeldRequestLeavesTheGoroutineWithTheClient(t *testing.T) {
 	if err := c.Conn.(*net.TCPConn).CloseWrite(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the goroutine waits for the response", func() bool { return anyConnection(s, func(c *Conn) bool { return c.waiting }) })
+	testwait.Until(t, "the goroutine waits for the response", func() bool { return anyConnection(s, func(c *Conn) bool { return c.waiting }) })
 	if len(held) > 0 {
 		t.Fatal("the second request is served before the first has its response")
 	}

@@ -3,6 +3,8 @@ package network
 import (
 	"sync/atomic"
 	"testing"
+
+	"barnabas/internal/base/testwait"
 )
 
 func TestOnCloseRunsOnceHoweverTheConnectionEnds(t *testing.T) {
@@ -27,7 +29,7 @@ func TestOnCloseRunsOnceHoweverTheConnectionEnds(t *testing.T) {
 			peer.receive()
 			c := <-conns
 			if tc.sleeps {
-				eventually(t, "it sleeps", func() bool { return asleep(s) == 1 })
+				testwait.Until(t, "it sleeps", func() bool { return asleep(s) == 1 })
 			}
 			if calls.Load() != 0 {
 				t.Fatal("the callback ran while the connection was open")
@@ -37,7 +39,7 @@ func TestOnCloseRunsOnceHoweverTheConnectionEnds(t *testing.T) {
 			} else if err := peer.Close(); err != nil {
 				t.Fatal(err)
 			}
-			eventually(t, "the connection ends", func() bool { return s.Stats().Listeners[0].Open.Load() == 0 && calls.Load() > 0 })
+			testwait.Until(t, "the connection ends", func() bool { return s.Stats().Listeners[0].Open.Load() == 0 && calls.Load() > 0 })
 			c.OnClose(func() { calls.Add(10) })
 			if got := calls.Load(); got != 11 {
 				t.Errorf("calls = %d, want 1 from the close and 10 from the late registration", got)

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"sync/atomic"
 	"testing"
+
+	"barnabas/internal/base/testwait"
 )
 
 // A producer with five batches of 16 KiB in flight sends more than firstRead at a time, and its
@@ -27,7 +29,7 @@ func TestBurstsOfAProducerComeAsOneRun(t *testing.T) {
 		if whole.Load() {
 			return
 		}
-		eventually(t, "it sleeps", func() bool { return asleep(s) == 1 })
+		testwait.Until(t, "it sleeps", func() bool { return asleep(s) == 1 })
 	}
 	t.Error("no burst was read at once")
 }

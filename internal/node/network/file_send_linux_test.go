@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 )
 
@@ -81,7 +82,7 @@ func TestDiskErrorIsReportedAndNotBlamedOnTheClient(t *testing.T) {
 			if _, _, err := c.tryReceive(); err == nil {
 				t.Fatal("got a whole response")
 			}
-			eventually(t, "the connection ends", func() bool { return s.Stats().Listeners[0].Open.Load() == 0 })
+			testwait.Until(t, "the connection ends", func() bool { return s.Stats().Listeners[0].Open.Load() == 0 })
 			if reported := len(failures) > 0; reported != tc.reported {
 				t.Fatalf("reported: %v, want %v", reported, tc.reported)
 			}
@@ -133,7 +134,7 @@ func TestSendFileWaitsAtTheDiskGate(t *testing.T) {
 	c := s.dial(t)
 	c.send(frame(1, metadata()))
 	<-calls
-	eventually(t, "sendfile waits at the gate", func() bool { return strings.Contains(allStacks(), "vfs.(*Gate).Enter") })
+	testwait.Until(t, "sendfile waits at the gate", func() bool { return strings.Contains(allStacks(), "vfs.(*Gate).Enter") })
 	gate.Leave()
 	if _, body := c.receive(); len(body)-1 != 2*copied {
 		t.Errorf("got %d bytes", len(body)-1)
@@ -175,7 +176,7 @@ func TestRevokedFileEndsTheResponseQuietly(t *testing.T) {
 		if _, _, err := c.tryReceive(); err == nil {
 			t.Errorf("revoked during the call: %v: got a whole response", during)
 		}
-		eventually(t, "the connection ends", func() bool { return s.Stats().Listeners[0].Open.Load() == 0 })
+		testwait.Until(t, "the connection ends", func() bool { return s.Stats().Listeners[0].Open.Load() == 0 })
 		if log := s.log.String(); log != "" {
 			t.Errorf("logged %s", log)
 		}

@@ -1,24 +1,21 @@
 package network
 
 import (
-	"bytes"
 	"encoding/binary"
 	"io"
 	"log/slog"
 	"net"
 	"runtime"
 	"slices"
-	"sync"
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/protocol/wire"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.uber.org/goleak"
 )
-
-const patience30s = 30 * time.Second
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
@@ -27,28 +24,10 @@ type handlerFunc func(c *Conn, run []*Request)
 
 func (f handlerFunc) Serve(c *Conn, run []*Request) { f(c, run) }
 
-// logLines collects what a server logs.
-type logLines struct {
-	mu  sync.Mutex
-	buf bytes.Buffer
-}
-
-func (l *logLines) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.buf.Write(p)
-}
-
-func (l *logLines) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.buf.String()
-}
-
 // testServer is a server with one listener, and what it logged.
 type testServer struct {
 	*Server
-	log *logLines
+	log *testwait.Log
 }
 
 func served() *wire.Served {
@@ -59,10 +38,12 @@ func served() *wire.Served {
 // start serves h; change may alter the options.
 func start(t testing.TB, h handlerFunc, change func(*Options)) *testServer {
 	t.Helper()
-	log := &logLines{}
+	log := &testwait.Log{}
 	o := Options{
 		Listeners: []Listener{{Name: "TEST", Address: "127.0.0.1:0", Scope: wire.Broker, Handler: h, Served: served()}},
 		Logger:    slog.New(slog.NewTextHandler(log, nil)),
+		// A test that waits for a connection to be closed must not pass because this timeout closes it.
+		AuthTimeout: 2 * testwait.Limit,
 	}
 	if change != nil {
 		change(&o)
@@ -98,7 +79,7 @@ func (s *testServer) dial(t testing.TB) *client {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := conn.SetDeadline(time.Now().Add(patience30s)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(testwait.Limit)); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conn.Close() })
@@ -144,15 +125,6 @@ func (c *client) closed() {
 		c.t.Fatal("the connection goes on")
 	} else if ne, ok := err.(net.Error); ok && ne.Timeout() {
 		c.t.Fatal("the connection is not closed")
-	}
-}
-
-func eventually(t testing.TB, what string, cond func() bool) {
-	t.Helper()
-	for end := time.Now().Add(patience30s); !cond(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("not seen: %s", what)
-		}
 	}
 }
 

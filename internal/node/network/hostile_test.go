@@ -6,13 +6,13 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"barnabas/internal/base/budget"
+	"barnabas/internal/base/testwait"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -45,17 +45,15 @@ func TestFramesThatCloseTheConnection(t *testing.T) {
 			t.Errorf("%s: the request before it got answer %d", c.what, id)
 		}
 		good.closed()
-		eventually(t, c.what+": a line", func() bool { return strings.Contains(s.log.String(), c.line) })
+		s.log.Await(t, c.line)
 	}
-	if n := s.Stats().Refused.Load(); n != 6 {
-		t.Errorf("%d refusals are counted", n)
-	}
+	testwait.Equal(t, "the refusals", 6, s.Stats().Refused.Load)
 
 	large := start(t, echoAll, nil)
 	c := large.dial(t)
 	go func() { _, _ = c.Write(frame(1, tooMany)) }()
 	c.closed()
-	eventually(t, "a line", func() bool { return strings.Contains(large.log.String(), "1000001 in partitionIndexes") })
+	large.log.Await(t, "1000001 in partitionIndexes")
 }
 
 // TestFrameThatCostsFarMoreThanItsSizeIsRefused: no array and no section of tags is
@@ -79,7 +77,7 @@ func TestFrameThatCostsFarMoreThanItsSizeIsRefused(t *testing.T) {
 	c := s.dial(t)
 	go func() { _, _ = c.Write(bytes) }()
 	c.closed()
-	eventually(t, "a line", func() bool { return strings.Contains(s.log.String(), "bytes of memory") })
+	s.log.Await(t, "bytes of memory")
 	if used := heapInUse() - before; used > 200<<20 {
 		t.Errorf("it took %d MiB", used>>20)
 	}
@@ -144,7 +142,7 @@ func TestMutatedFramesHarmNobody(t *testing.T) {
 				return
 			default:
 			}
-			if err := c.SetDeadline(time.Now().Add(patience30s)); err != nil {
+			if err := c.SetDeadline(time.Now().Add(testwait.Limit)); err != nil {
 				t.Error(err)
 			}
 			if _, err := c.Write(f); err != nil {
@@ -277,7 +275,7 @@ func TestSlowReaderStopsBeingRead(t *testing.T) {
 	}()
 	st := &s.Stats().Requests[3].Count
 	last := int64(-1)
-	eventually(t, "the server stops reading", func() bool {
+	testwait.Until(t, "the server stops reading", func() bool {
 		n := st.Load()
 		time.Sleep(20 * time.Millisecond)
 		stands := n == last && n > 0
@@ -313,7 +311,7 @@ func TestAsyncAnswersToASlowReader(t *testing.T) {
 	for range requests {
 		list = append(list, <-parked)
 	}
-	eventually(t, "the goroutine to read", func() bool {
+	testwait.Until(t, "the goroutine to read", func() bool {
 		conn := list[0].Conn()
 		conn.mu.Lock()
 		defer conn.mu.Unlock()
@@ -340,7 +338,7 @@ func TestWriteWithoutProgressEndsTheConnection(t *testing.T) {
 	})
 	c := s.dial(t)
 	c.send(frame(1, metadata()))
-	eventually(t, "the connection ends", func() bool {
+	testwait.Until(t, "the connection ends", func() bool {
 		l := s.Stats().Listeners[0]
 		return l.Accepted.Load() == 1 && l.Open.Load() == 0
 	})
@@ -412,8 +410,8 @@ func TestMemoryFollowsTheBytesThatArrived(t *testing.T) {
 		c := s.dial(t)
 		c.send(append([]byte{0x06, 0, 0, 0}, make([]byte, i)...)) // 100 MB are named
 	}
-	eventually(t, "all are read", func() bool { return s.Stats().Listeners[0].BytesIn.Load() == slow*4+slow*(slow-1)/2 })
-	eventually(t, "they hold what they sent", func() bool { return limit.Used() <= slow*(4+slow) })
+	testwait.Until(t, "all are read", func() bool { return s.Stats().Listeners[0].BytesIn.Load() == slow*4+slow*(slow-1)/2 })
+	testwait.Until(t, "they hold what they sent", func() bool { return limit.Used() <= slow*(4+slow) })
 	c := s.dial(t)
 	c.send(frame(1, produce(1<<20)))
 	c.receive()
@@ -433,9 +431,7 @@ func TestRequestLargerThanTheBudgetIsServed(t *testing.T) {
 		})
 	}
 	all.Wait()
-	if s.Stats().MemoryWaits.Load() == 0 {
-		t.Error("nobody waited")
-	}
+	testwait.Until(t, "a wait for memory is counted", func() bool { return s.Stats().MemoryWaits.Load() > 0 })
 }
 
 // TestStalledFrameThatHoldsUpOthersEnds: a connection that was let over the limit
@@ -450,7 +446,7 @@ func TestStalledFrameThatHoldsUpOthersEnds(t *testing.T) {
 	stalled := s.dial(t)
 	stalled.send(whole[:600<<10])
 	other := s.dial(t)
-	eventually(t, "the frame takes what there is", func() bool { return limit.Used() > limit.Limit() })
+	testwait.Until(t, "the frame takes what there is", func() bool { return limit.Used() > limit.Limit() })
 	other.send(whole)
 	other.receive()
 	stalled.closed()
@@ -467,7 +463,7 @@ func TestLongPollHoldsNoBuffer(t *testing.T) {
 		s.dial(t).send(frame(1, metadata()))
 		list = append(list, <-parked)
 	}
-	eventually(t, "buffers are given back", func() bool { return limit.Used() < 50*4096 })
+	testwait.Until(t, "buffers are given back", func() bool { return limit.Used() < 50*4096 })
 	for _, r := range list {
 		echo(r)
 	}

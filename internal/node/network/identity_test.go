@@ -4,7 +4,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -85,5 +84,5 @@ func TestOnlyAVerifiedLeafThatARuleMapsNamesThePrincipal(t *testing.T) {
 	if _, _, err := c.tryReceive(); err == nil {
 		t.Error("a client without a principal was served")
 	}
-	eventually(t, "the cause in the log", func() bool { return strings.Contains(unmapped.log.String(), "no rule applies") })
+	unmapped.log.Await(t, "no rule applies")
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"barnabas/internal/base/race"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 
 	"golang.org/x/sys/unix"
@@ -91,7 +92,7 @@ func TestIdleConnectionsAreSmall(t *testing.T) {
 	for range connections {
 		defer unix.Close(rawClient(t, s, request))
 	}
-	eventually(t, "all sleep", func() bool { return asleep(s) == connections+10 })
+	testwait.Until(t, "all sleep", func() bool { return asleep(s) == connections+10 })
 	settle()
 	per := (anonymousMemory(t) - before) / connections
 	t.Logf("%d bytes per idle connection", per)
@@ -118,10 +119,10 @@ func TestSleepingConnectionWakesForARequest(t *testing.T) {
 	s := start(t, echoAll, soonAsleep)
 	c := s.dial(t)
 	for i := range int32(5) {
-		eventually(t, "it sleeps", func() bool { return asleep(s) == 1 })
+		testwait.Until(t, "it sleeps", func() bool { return asleep(s) == 1 })
 		f := frame(i, produce(100_000))
 		c.send(f[:7]) // and sleeps again with a part of a frame
-		eventually(t, "it sleeps again", func() bool { return asleep(s) == 1 })
+		testwait.Until(t, "it sleeps again", func() bool { return asleep(s) == 1 })
 		c.send(f[7:])
 		if id, _ := c.receive(); id != i {
 			t.Errorf("answer to %d, want %d", id, i)
@@ -132,9 +133,9 @@ func TestSleepingConnectionWakesForARequest(t *testing.T) {
 func TestSleepingConnectionEnds(t *testing.T) {
 	s := start(t, echoAll, soonAsleep)
 	gone, kept := s.dial(t), s.dial(t)
-	eventually(t, "both sleep", func() bool { return asleep(s) == 2 })
+	testwait.Until(t, "both sleep", func() bool { return asleep(s) == 2 })
 	_ = gone.Close()
-	eventually(t, "the end of the first is seen", func() bool { return s.Stats().Listeners[0].Open.Load() == 1 })
+	testwait.Until(t, "the end of the first is seen", func() bool { return s.Stats().Listeners[0].Open.Load() == 1 })
 	if err := s.Shutdown(context.Background()); err != nil {
 		t.Error(err)
 	}
@@ -191,7 +192,7 @@ func TestSleepAndWorkInTurn(t *testing.T) {
 	mu.Lock()
 	late.Wait()
 	mu.Unlock()
-	eventually(t, "all are gone", func() bool { return s.Stats().Listeners[0].Open.Load() == 0 })
+	testwait.Until(t, "all are gone", func() bool { return s.Stats().Listeners[0].Open.Load() == 0 })
 }
 
 func TestNewConnectionsInACrowdSleepAtOnce(t *testing.T) {
@@ -203,7 +204,7 @@ func TestNewConnectionsInACrowdSleepAtOnce(t *testing.T) {
 		defer func() { _ = unix.Close(fd) }()
 	}
 	c := s.dial(t)
-	eventually(t, "all but the first ones sleep", func() bool { return asleep(s) >= connections-crowd })
+	testwait.Until(t, "all but the first ones sleep", func() bool { return asleep(s) >= connections-crowd })
 	for i := range int32(2 * youngReads) {
 		c.send(frame(i, metadata()))
 		if id, _ := c.receive(); id != i {

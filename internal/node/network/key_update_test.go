@@ -15,6 +15,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"barnabas/internal/base/testwait"
 )
 
 // rawTLS seals a client's TLS 1.3 records itself, because crypto/tls sends no KeyUpdate on demand.
@@ -86,7 +88,7 @@ func TestKeyUpdateTakesNoResponseBuffer(t *testing.T) {
 	request := frame(1, metadata())
 	c.send(append(c.keyUpdate(1), c.data(request[:1])...))
 	stats := s.Stats().Listeners[0]
-	eventually(t, "the byte after the update", func() bool { return stats.BytesIn.Load() == 1 })
+	testwait.Until(t, "the byte after the update", func() bool { return stats.BytesIn.Load() == 1 })
 	socket.Load().mu.Lock()
 	held := len(socket.Load().sealed.Bytes())
 	socket.Load().mu.Unlock()
@@ -132,7 +134,7 @@ func TestKeyUpdateBeforeAuthenticationEndsTheConnection(t *testing.T) {
 	s := start(t, echoAll, func(o *Options) { secure(o); withSASL(0)(o); o.AuthTimeout = time.Hour })
 	c := s.dialRawTLS(t, config)
 	c.send(c.keyUpdate(1))
-	eventually(t, "the cause in the log", func() bool { return strings.Contains(s.log.String(), "without data before authentication") })
+	s.log.Await(t, "without data before authentication")
 }
 
 // Closing a socket waits for the read in progress, and the janitor closes sockets.

@@ -3,9 +3,9 @@ package network
 import (
 	"bytes"
 	"math/rand/v2"
-	"strings"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 )
 
@@ -53,17 +53,17 @@ func TestALoanIsSentWithoutACopy(t *testing.T) {
 	if records, ok := bytes.CutSuffix(body[1:], []byte("end")); !ok || !bytes.Equal(records, l.bytes[7:]) {
 		t.Errorf("a wrong response of %d bytes", len(body))
 	}
-	eventually(t, "the loan is returned", l.isReturned)
+	testwait.Until(t, "the loan is returned", l.isReturned)
 }
 
 func TestARecallEndsAConnectionThatDoesNotRead(t *testing.T) {
 	s, _, l := serveLoan(t)
 	recall := <-l.recall
-	eventually(t, "the response has begun", func() bool { return s.Stats().Listeners[0].BytesOut.Load() > 0 })
+	testwait.Until(t, "the response has begun", func() bool { return s.Stats().Listeners[0].BytesOut.Load() > 0 })
 	if l.isReturned() {
 		t.Fatal("returned before it was sent")
 	}
 	recall()
-	eventually(t, "the loan is returned", l.isReturned)
-	eventually(t, "the reason is logged", func() bool { return strings.Contains(s.log.String(), "remote records") })
+	testwait.Until(t, "the loan is returned", l.isReturned)
+	s.log.Await(t, "remote records")
 }

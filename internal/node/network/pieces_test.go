@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -42,7 +42,7 @@ func dataFile(t testing.TB, n int) (*vfs.Shared, []byte) {
 func released(t testing.TB, f *vfs.Shared) {
 	t.Helper()
 	f.Release()
-	eventually(t, "the file is released", func() bool { return !f.TryHold() || giveBack(f) })
+	testwait.Until(t, "the file is released", func() bool { return !f.TryHold() || giveBack(f) })
 }
 
 func giveBack(f *vfs.Shared) bool { f.Release(); return false }
@@ -113,7 +113,7 @@ func TestFileThatEndsEarlyClosesTheConnection(t *testing.T) {
 		if _, _, err := c.tryReceive(); err == nil {
 			t.Error("an answer beyond the end of a file")
 		}
-		eventually(t, "a line", func() bool { return strings.Contains(s.log.String(), "BUG: a file ends") })
+		s.log.Await(t, "BUG: a file ends")
 		released(t, f)
 	}
 }
@@ -147,7 +147,7 @@ func TestFilesOfAnswersThatAreNotSentAreReleased(t *testing.T) {
 	reply(list[2]) // answered behind one that is not
 	reply(list[0]) // does not fit into the socket
 	_ = c.Close()
-	eventually(t, "the connection is closed", func() bool { return list[0].Conn().Closed() })
+	testwait.Until(t, "the connection is closed", func() bool { return list[0].Conn().Closed() })
 	reply(list[1])
 	reply(list[3])
 	released(t, f)

@@ -4,6 +4,8 @@ import (
 	"net"
 	"testing"
 	"time"
+
+	"barnabas/internal/base/testwait"
 )
 
 func TestProtectedListenerIgnoresTheLimitsOfTheServer(t *testing.T) {
@@ -22,7 +24,7 @@ func TestProtectedListenerIgnoresTheLimitsOfTheServer(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = conn.Close() })
-		if err := conn.SetDeadline(time.Now().Add(patience30s)); err != nil {
+		if err := conn.SetDeadline(time.Now().Add(testwait.Limit)); err != nil {
 			t.Fatal(err)
 		}
 		node := &client{Conn: conn, t: t}
@@ -52,7 +54,7 @@ func TestPrioritizedConnectionDoesNotWaitForClientsMemory(t *testing.T) {
 	}
 	other := s.dial(t)
 	other.send(frame(2, metadata()))
-	eventually(t, "a client waits for memory", func() bool { return b.Waiting() == 1 })
+	testwait.Until(t, "a client waits for memory", func() bool { return b.Waiting() == 1 })
 
 	follower.send(frame(3, produce(200_000)))
 	if id, _ := follower.receive(); id != 3 || b.Waiting() != 1 {

@@ -4,10 +4,11 @@ import (
 	"math"
 	"net"
 	"net/netip"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"barnabas/internal/base/testwait"
 )
 
 func TestConnectionLimits(t *testing.T) {
@@ -26,11 +27,9 @@ func TestConnectionLimits(t *testing.T) {
 		t.Fatal("connections within the limit do not work")
 	}
 	s.dial(t).closed()
-	if !strings.Contains(s.log.String(), "maximum of 2 connections") {
-		t.Errorf("log: %s", s.log)
-	}
+	s.log.Await(t, "maximum of 2 connections")
 	_ = a.Close()
-	eventually(t, "a place is free", func() bool { return s.Stats().Listeners[0].Open.Load() == 1 })
+	testwait.Until(t, "a place is free", func() bool { return s.Stats().Listeners[0].Open.Load() == 1 })
 	if !works(s.dial(t)) {
 		t.Error("a free place is not given")
 	}
@@ -59,7 +58,7 @@ func TestConnectionBeyondTheTotalWaits(t *testing.T) {
 		t.Fatal("served beyond the limit")
 	}
 	_ = a.Close()
-	if err := b.SetReadDeadline(time.Now().Add(patience30s)); err != nil {
+	if err := b.SetReadDeadline(time.Now().Add(testwait.Limit)); err != nil {
 		t.Fatal(err)
 	}
 	if id, _ := b.receive(); id != 2 {
@@ -71,8 +70,8 @@ func TestConnectionBeyondTheTotalWaits(t *testing.T) {
 // take all descriptors of the process.
 func TestConnectionsLeaveDescriptorsForFiles(t *testing.T) {
 	s := start(t, echoAll, func(o *Options) { o.Sockets = 2 })
-	works := func(c *client, patience time.Duration) bool {
-		if err := c.SetDeadline(time.Now().Add(patience)); err != nil {
+	works := func(c *client, limit time.Duration) bool {
+		if err := c.SetDeadline(time.Now().Add(limit)); err != nil {
 			t.Fatal(err)
 		}
 		c.send(frame(1, metadata()))
@@ -80,17 +79,15 @@ func TestConnectionsLeaveDescriptorsForFiles(t *testing.T) {
 		return err == nil
 	}
 	a, b, beyond := s.dial(t), s.dial(t), s.dial(t)
-	if !works(a, patience30s) || !works(b, patience30s) {
+	if !works(a, testwait.Limit) || !works(b, testwait.Limit) {
 		t.Fatal("connections within the limit do not work")
 	}
 	if works(beyond, 50*time.Millisecond) {
 		t.Fatal("served beyond the limit")
 	}
-	if !strings.Contains(s.log.String(), "connections=2") {
-		t.Errorf("log: %s", s.log)
-	}
+	s.log.Await(t, "connections=2")
 	_ = a.Close()
-	if err := beyond.SetDeadline(time.Now().Add(patience30s)); err != nil {
+	if err := beyond.SetDeadline(time.Now().Add(testwait.Limit)); err != nil {
 		t.Fatal(err)
 	}
 	if _, _, err := beyond.tryReceive(); err != nil {
@@ -112,7 +109,7 @@ func TestProtectedListenerTakesThePlaceOfTheIdlest(t *testing.T) {
 	idle.send(frame(1, metadata()))
 	idle.receive()
 	// A client can read its answer before the server has noted the time of the write.
-	eventually(t, "the end of the write", sent.Load)
+	testwait.Until(t, "the end of the write", sent.Load)
 	busy.send(frame(1, metadata()))
 	busy.receive()
 	conn, err := net.Dial("tcp", s.Addr("NODES").String())
@@ -181,7 +178,7 @@ func TestListenerThatTakesNone(t *testing.T) {
 		t.Fatal("served by a listener that takes no connections")
 	}
 	s.SetLimits(NoLimits())
-	if err := conn.SetReadDeadline(time.Now().Add(patience30s)); err != nil {
+	if err := conn.SetReadDeadline(time.Now().Add(testwait.Limit)); err != nil {
 		t.Fatal(err)
 	}
 	if id, _ := waiting.receive(); id != 1 {

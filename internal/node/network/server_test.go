@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/base/testwait"
 )
 
 func TestAnswersHaveTheRightHeader(t *testing.T) {
@@ -141,7 +143,7 @@ func TestNeighbouringProduceRequestsAreOneRun(t *testing.T) {
 		all = append(all, frame(int32(1+i), m)...)
 	}
 	c.send(all)
-	eventually(t, "the bytes at the server", func() bool { return pendingBytes(c) == 0 })
+	testwait.Until(t, "the bytes at the server", func() bool { return pendingBytes(c) == 0 })
 	close(release)
 	for range len(rest) + 1 {
 		c.receive()
@@ -166,7 +168,7 @@ func TestBlockedRequestHoldsItsConnectionUntilAnswered(t *testing.T) {
 	c := s.dial(t)
 	c.send(append(append(frame(1, metadata()), frame(2, metadata())...), frame(3, metadata())...))
 	one := <-parked
-	eventually(t, "reading stops", func() bool { return len(parked) > 0 || stoppedReading(s) })
+	testwait.Until(t, "reading stops", func() bool { return len(parked) > 0 || stoppedReading(s) })
 	if len(parked) > 0 {
 		t.Fatalf("request %d is served before the first is answered", (<-parked).Header.CorrelationID)
 	}
@@ -215,7 +217,7 @@ func TestAbortClosesAfterTheAnswersBefore(t *testing.T) {
 		t.Errorf("answer to %d", id)
 	}
 	c.closed()
-	eventually(t, "a line with the reason", func() bool { return strings.Contains(s.log.String(), io.ErrUnexpectedEOF.Error()) })
+	s.log.Await(t, io.ErrUnexpectedEOF.Error())
 }
 
 // TestAnswerThatNobodyCouldReadIsNotSent: a client would take the rest of the string for
@@ -231,9 +233,7 @@ func TestAnswerThatNobodyCouldReadIsNotSent(t *testing.T) {
 	m.Version = 9
 	c.send(frame(1, m))
 	c.closed()
-	eventually(t, "a line with the reason", func() bool {
-		return strings.Contains(s.log.String(), "BUG: a string in the answer to Metadata is too long")
-	})
+	s.log.Await(t, "BUG: a string in the answer to Metadata is too long")
 }
 
 func TestThrottlePausesTheReading(t *testing.T) {
@@ -266,12 +266,12 @@ func TestShutdownLetsRequestsFinish(t *testing.T) {
 	s := start(t, func(_ *Conn, run []*Request) { parked <- run[0] }, nil)
 	busy, idle := s.dial(t), s.dial(t)
 	busy.send(append(frame(1, metadata()), frame(2, metadata())...))
-	eventually(t, "both connections", func() bool { return s.Stats().Listeners[0].Open.Load() == 2 })
+	testwait.Until(t, "both connections", func() bool { return s.Stats().Listeners[0].Open.Load() == 2 })
 	r := <-parked
 	done := make(chan error, 1)
 	go func() { done <- s.Shutdown(context.Background()) }()
 	idle.closed()
-	eventually(t, "the busy one is told", func() bool {
+	testwait.Until(t, "the busy one is told", func() bool {
 		r.conn.mu.Lock()
 		defer r.conn.mu.Unlock()
 		return r.conn.stopping
@@ -313,7 +313,7 @@ func TestClientThatClosesItsSideGetsItsAnswers(t *testing.T) {
 	if err := c.Conn.(*net.TCPConn).CloseWrite(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the server has read the end", func() bool { return anyConnection(s, func(c *Conn) bool { return c.stopping }) })
+	testwait.Until(t, "the server has read the end", func() bool { return anyConnection(s, func(c *Conn) bool { return c.stopping }) })
 	echo(r)
 	if id, _ := c.receive(); id != 1 {
 		t.Errorf("answer to %d", id)
@@ -337,14 +337,14 @@ func TestStatsCount(t *testing.T) {
 		c.send(f)
 		c.receive()
 	}
-	eventually(t, "three answers", func() bool { return observed.Load() == 3 })
+	testwait.Until(t, "three answers", func() bool { return observed.Load() == 3 })
 	st, l := &s.Stats().Requests[3], s.Stats().Listeners[0]
-	if st.Count.Load() != 3 || st.Bytes.Load() != int64(3*(len(f)-4)) {
-		t.Errorf("request stats: %d requests of %d bytes", st.Count.Load(), st.Bytes.Load())
-	}
-	if l.BytesIn.Load() != int64(3*len(f)) || l.BytesOut.Load() != 3*13 || l.Unanswered.Load() != 0 || l.Accepted.Load() != 1 {
-		t.Errorf("listener stats: in %d, out %d, unanswered %d", l.BytesIn.Load(), l.BytesOut.Load(), l.Unanswered.Load())
-	}
+	testwait.Equal(t, "the requests", 3, st.Count.Load)
+	testwait.Equal(t, "the bytes of the requests", int64(3*(len(f)-4)), st.Bytes.Load)
+	testwait.Equal(t, "the bytes in", int64(3*len(f)), l.BytesIn.Load)
+	testwait.Equal(t, "the bytes out", 3*13, l.BytesOut.Load)
+	testwait.Equal(t, "the unanswered requests", 0, l.Unanswered.Load)
+	testwait.Equal(t, "the accepted connections", 1, l.Accepted.Load)
 }
 
 func TestListenSaysWhatIsWrong(t *testing.T) {
@@ -398,7 +398,7 @@ func TestAnswersOfOneDrainLeaveWithOneWrite(t *testing.T) {
 			all = append(all, frame(1+i, m)...)
 		}
 		c.send(all)
-		eventually(t, "the bytes at the server", func() bool { return pendingBytes(c) == 0 })
+		testwait.Until(t, "the bytes at the server", func() bool { return pendingBytes(c) == 0 })
 		echo(r)
 		for i := range int32(21) {
 			if id, _ := c.receive(); id != i {
@@ -444,8 +444,8 @@ func TestConnectionStopsReadingWhenTooMuchWaits(t *testing.T) {
 			cl.send(frame(i, metadata()))
 		}
 		count := &s.Stats().Requests[3].Count
-		eventually(t, c.what+": the limit", func() bool { return count.Load() >= c.want })
-		eventually(t, c.what+": reading stops", func() bool { return count.Load() > c.want || stoppedReading(s) })
+		testwait.Until(t, c.what+": the limit", func() bool { return count.Load() >= c.want })
+		testwait.Until(t, c.what+": reading stops", func() bool { return count.Load() > c.want || stoppedReading(s) })
 		if n := count.Load(); n != c.want {
 			t.Errorf("%s: %d requests are served, want %d", c.what, n, c.want)
 		}

@@ -20,6 +20,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"barnabas/internal/base/race"
+	"barnabas/internal/base/testwait"
 )
 
 // cutConn passes on some writes whole, then one without its last byte, and then fails.
@@ -154,7 +155,7 @@ func stalledLogin(config *tls.Config, padding, first, second int) func(net.Conn)
 // awaitStalled waits until the server has read all that its clients have sent, and waits for more.
 func (s *testServer) awaitStalled(t *testing.T) {
 	stacks := make([]byte, 1<<20)
-	eventually(t, "all connections wait", func() bool {
+	testwait.Until(t, "all connections wait", func() bool {
 		for _, c := range s.connections() {
 			unread := 0
 			err := c.transport.(*tlsTransport).raw.Control(func(fd uintptr) { unread, _ = unix.IoctlGetInt(int(fd), unix.SIOCINQ) })
@@ -207,7 +208,7 @@ func TestStalledTLSClientsHoldAtMost64KiB(t *testing.T) {
 				for _, c := range s.connections() {
 					c.Close()
 				}
-				eventually(t, "all connections end", func() bool { return len(s.connections()) == 0 })
+				testwait.Until(t, "all connections end", func() bool { return len(s.connections()) == 0 })
 				each := (with - liveBytes()) / count
 				t.Logf("%d connections are open, with %d bytes each", open, each)
 				if each > 64<<10 {

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/base/testwait"
 )
 
 // The responses are far more than the sockets hold, so writes are left and resumed.
@@ -86,7 +88,7 @@ func TestRequestsArriveOverTLS(t *testing.T) {
 				}
 			}
 			if conn := s.connections()[0]; round%10 == 0 && s.sentinel != nil {
-				eventually(t, "the connection sleeps", func() bool {
+				testwait.Until(t, "the connection sleeps", func() bool {
 					conn.mu.Lock()
 					defer conn.mu.Unlock()
 					return conn.asleep

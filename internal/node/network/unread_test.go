@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"barnabas/internal/base/budget"
+	"barnabas/internal/base/testwait"
 )
 
 func TestBacklogGivesUpWhoHasStoodLongest(t *testing.T) {
@@ -56,8 +57,8 @@ func TestReadersThatNeverReadAreBounded(t *testing.T) {
 			t.Fatalf("%d bytes are kept for those who do not read", held)
 		}
 	}
-	eventually(t, "the slowest are closed", func() bool {
+	testwait.Until(t, "the slowest are closed", func() bool {
 		return s.Stats().Unread.Load() > 0 && s.Stats().Listeners[0].Open.Load() <= 1+limit/unreadShare/size+1
 	})
-	eventually(t, "what is held is in the budget", func() bool { return backlog.held() <= shared.Used() })
+	testwait.Until(t, "what is held is in the budget", func() bool { return backlog.held() <= shared.Used() })
 }

@@ -15,6 +15,8 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testrun"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/config"
 	"barnabas/internal/node"
@@ -31,8 +33,6 @@ var (
 	rewrite    = flag.Bool("rewrite", false, "with -apache: rewrite the recordings")
 	properties = flag.String("properties", "", "write the settings that the node needs to this file")
 )
-
-const patience = time.Minute
 
 // The resources that the requests name. The users' ACLs are on the prefix of each kind, so a
 // check of the wrong name fails.
@@ -162,8 +162,9 @@ func start(t *testing.T, adjust func(*node.Options), overrides ...string) *clust
 		return c
 	}
 	dir := t.TempDir()
-	conf, _, err := config.Load(config.Options{Environ: []string{"HOME=" + dir}, Overrides: slices.Concat(settings(), overrides,
-		[]string{"log.dirs=" + dir, "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0", "barnabas.admin.listener=none"})})
+	// Apache Kafka has made the recordings with automatic topic creation, and some rows are about it.
+	conf, _, err := config.Load(config.Options{Environ: []string{"HOME=" + dir}, Overrides: slices.Concat(testrun.NodeSettings(), settings(), overrides,
+		[]string{"auto.create.topics.enable=true", "log.dirs=" + dir, "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0", "barnabas.admin.listener=none"})})
 	c.check(err)
 	disk := vfs.NewVolatile(time.Now)
 	o := node.Options{Config: conf, AutoFormat: true, Log: slog.New(slog.DiscardHandler), NewFS: func() vfs.FS { return disk }}
@@ -196,7 +197,7 @@ func (c *cluster) fresh(prefix string) string {
 }
 
 func exchange(conn net.Conn, req kmsg.Request) (kmsg.Response, error) {
-	if err := conn.SetDeadline(time.Now().Add(patience)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(testwait.Limit)); err != nil {
 		return nil, err
 	}
 	clientID := "matrix"
@@ -222,7 +223,7 @@ func exchange(conn net.Conn, req kmsg.Request) (kmsg.Response, error) {
 func (c *cluster) send(l listener, user string, req kmsg.Request) kmsg.Response {
 	key := l.String() + " " + user
 	if c.conns[key] == nil {
-		conn, err := net.DialTimeout("tcp", c.addresses[l], patience)
+		conn, err := net.DialTimeout("tcp", c.addresses[l], testwait.Limit)
 		c.check(err)
 		c.t.Cleanup(func() { _ = conn.Close() })
 		c.conns[key] = conn
@@ -242,22 +243,13 @@ func (c *cluster) send(l listener, user string, req kmsg.Request) kmsg.Response 
 	return resp
 }
 
-func (c *cluster) eventually(what string, done func() bool) {
-	c.t.Helper()
-	for deadline := time.Now().Add(patience); !done(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			c.t.Fatal("timed out: ", what)
-		}
-	}
-}
-
 // admin repeats a request of the super user, in its latest version, until it has no error.
 func admin[R kmsg.Response](c *cluster, req kmsg.Request) (resp R) {
 	c.t.Helper()
 	if api, _ := wire.Lookup(req.Key()); req.GetVersion() == 0 {
 		req.SetVersion(api.Max)
 	}
-	c.eventually(kmsg.NameForKey(req.Key()), func() bool {
+	testwait.Until(c.t, kmsg.NameForKey(req.Key()), func() bool {
 		resp = c.send(broker, "admin", req).(R)
 		return len(errorNames(resp)) == 0
 	})
@@ -267,7 +259,7 @@ func admin[R kmsg.Response](c *cluster, req kmsg.Request) (resp R) {
 // awaitACLs waits until both listeners list so many ACLs for the filter.
 func (c *cluster) awaitACLs(filter *kmsg.DescribeACLsRequest, want int) {
 	for _, l := range []listener{broker, controller} {
-		c.eventually("the ACLs", func() bool { return len(listACLs(c.send(l, "admin", filter))) == want })
+		testwait.Until(c.t, "the ACLs", func() bool { return len(listACLs(c.send(l, "admin", filter))) == want })
 	}
 }
 
@@ -297,7 +289,7 @@ func (c *cluster) populate() *cluster {
 	add.Version = 3
 	admin[*kmsg.AddPartitionsToTxnResponse](c, add)
 	c.tokenHMAC = admin[*kmsg.CreateDelegationTokenResponse](c, createToken(tokenOwner)).HMAC
-	c.eventually("the token", func() bool {
+	testwait.Until(c.t, "the token", func() bool {
 		return bytes.Contains(c.send(broker, "admin", &kmsg.DescribeDelegationTokenRequest{Version: 3}).AppendTo(nil), c.tokenHMAC)
 	})
 	return c
@@ -308,7 +300,7 @@ func (c *cluster) joinConsumerGroup(user string, req *kmsg.ConsumerGroupHeartbea
 	req.MemberID = "member"
 	req.RebalanceTimeoutMillis = 900_000
 	req.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
-	c.eventually("an assignment", func() bool {
+	testwait.Until(c.t, "an assignment", func() bool {
 		resp = c.send(broker, user, req).(*kmsg.ConsumerGroupHeartbeatResponse)
 		req.MemberEpoch = resp.MemberEpoch
 		return resp.ErrorCode != 0 || (resp.Assignment != nil && len(resp.Assignment.Topics) > 0)

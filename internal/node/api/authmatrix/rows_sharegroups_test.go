@@ -1,6 +1,10 @@
 package authmatrix
 
-import "github.com/twmb/franz-go/pkg/kmsg"
+import (
+	"barnabas/internal/base/testwait"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
 
 // The share groups that the requests name.
 const (
@@ -17,7 +21,7 @@ func alterShareOffsets(group, topic string) *kmsg.AlterShareGroupOffsetsRequest 
 func (c *cluster) populateShareGroups() {
 	admin[*kmsg.AlterShareGroupOffsetsResponse](c, alterShareOffsets(emptyShareGroup, dataTopic))
 	admin[*kmsg.AlterShareGroupOffsetsResponse](c, alterShareOffsets(otherShareGroup, openTopic))
-	c.eventually("a share assignment", func() bool {
+	testwait.Until(c.t, "a share assignment", func() bool {
 		join := &kmsg.ShareGroupHeartbeatRequest{GroupID: activeShareGroup, MemberID: "member", SubscribedTopicNames: []string{dataTopic}}
 		return len(admin[*kmsg.ShareGroupHeartbeatResponse](c, join).Assignment.TopicPartitions) > 0
 	})
