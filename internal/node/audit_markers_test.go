@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/base/testwait"
 )
 
 func TestAuditLogHasAClientsMarkersButNotACoordinators(t *testing.T) {
@@ -26,7 +28,7 @@ func TestAuditLogHasAClientsMarkersButNotACoordinators(t *testing.T) {
 	}
 	// Each broker leads a partition, so the coordinator sends one marker over the network.
 	nodes[0].create("t", 2, nil)
-	ctx := nodes[0].context()
+	ctx := testwait.Context(t)
 	client, done := nodes[0].client(kgo.TransactionalID("app"), kgo.DefaultProduceTopic("t"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err := client.BeginTransaction(); err != nil {
 		t.Fatal(err)
@@ -37,7 +39,7 @@ func TestAuditLogHasAClientsMarkersButNotACoordinators(t *testing.T) {
 	if err := client.EndTransaction(ctx, kgo.TryCommit); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "both markers are written", func() bool {
+	testwait.Until(t, "both markers are written", func() bool {
 		ends, err := kadm.NewClient(client).ListCommittedOffsets(ctx, "t")
 		return err == nil && ends["t"][0].Offset == 2 && ends["t"][1].Offset == 2
 	})

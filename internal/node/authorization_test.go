@@ -3,9 +3,9 @@ package node
 import (
 	"errors"
 	"net/netip"
-	"strings"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/config"
 	"barnabas/internal/security"
 
@@ -40,7 +40,7 @@ func (f *fixture) clientAs(user, listener string) *kgo.Client {
 
 func (f *fixture) createACLs(c *kgo.Client, acls ...kmsg.CreateACLsRequestCreation) {
 	f.t.Helper()
-	resp, err := (&kmsg.CreateACLsRequest{Creations: acls}).RequestWith(f.context(), c.SeedBrokers()[0])
+	resp, err := (&kmsg.CreateACLsRequest{Creations: acls}).RequestWith(testwait.Context(f.t), c.SeedBrokers()[0])
 	if err != nil || resp.Results[0].ErrorCode != 0 {
 		f.t.Fatalf("%+v, %v", resp, err)
 	}
@@ -56,12 +56,12 @@ func TestOnlySuperUsersAreServedBeforeTheACLsAreLoaded(t *testing.T) {
 		// One voter of three never learns what is committed.
 		n := newPlan(t, 3, combined, combined, combined).launch(1, withACLs("admin", "allow.everyone.if.no.acl.found=true", "early.start.listeners="+early)...)
 		for user, want := range map[string]bool{"alice": false, "admin": early == "CONTROLLER"} {
-			_, err := n.clientAs(user, "CONTROLLER").SeedBrokers()[0].Request(n.context(), kmsg.NewPtrDescribeQuorumRequest())
+			_, err := n.clientAs(user, "CONTROLLER").SeedBrokers()[0].Request(testwait.Context(t), kmsg.NewPtrDescribeQuorumRequest())
 			if (err == nil) != want {
 				t.Errorf("early.start.listeners=%s, %s: %v", early, user, err)
 			}
 		}
-		eventually(t, "the log has the reason", func() bool { return strings.Contains(n.log.String(), "the ACLs are not loaded yet") })
+		n.log.Await(t, "the ACLs are not loaded yet")
 		n.stop()
 	}
 }
@@ -76,21 +76,16 @@ func TestADenyIsInForceWhenARestartedBrokerServes(t *testing.T) {
 	n.createACLs(n.clientAs("admin", "PLAINTEXT"), deny)
 	n.stop()
 	n = start(t, dir, settings...)
-	topics, err := kadm.NewClient(n.clientAs("alice", "PLAINTEXT")).DeleteTopics(n.context(), "b")
+	topics, err := kadm.NewClient(n.clientAs("alice", "PLAINTEXT")).DeleteTopics(testwait.Context(t), "b")
 	if err != nil || !errors.Is(topics["b"].Err, kerr.UnknownTopicOrPartition) {
 		t.Errorf("a topic without ACLs: %+v, %v", topics, err)
 	}
 	req := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new("a")}}}
-	resp, err := req.RequestWith(n.context(), n.clientAs("alice", "PLAINTEXT").SeedBrokers()[0])
+	resp, err := req.RequestWith(testwait.Context(t), n.clientAs("alice", "PLAINTEXT").SeedBrokers()[0])
 	if err != nil || resp.Topics[0].ErrorCode != kerr.TopicAuthorizationFailed.Code {
 		t.Errorf("the denied topic: %+v, %v", resp, err)
 	}
-	_, page := n.get("/metrics")
-	for _, want := range []string{"barnabas_authorizer_acls 1\n", `barnabas_authorizer_denials_total{resource_type="topic"} 1` + "\n"} {
-		if !strings.Contains(page, want) {
-			t.Errorf("the metrics lack %s", want)
-		}
-	}
+	n.awaitLines("barnabas_authorizer_acls 1\n", `barnabas_authorizer_denials_total{resource_type="topic"} 1`+"\n")
 }
 
 func TestABrokerThatIsNoSuperUserCreatesTopicsAsItsClient(t *testing.T) {
@@ -101,19 +96,20 @@ func TestABrokerThatIsNoSuperUserCreatesTopicsAsItsClient(t *testing.T) {
 		grant("node", kmsg.ACLOperationClusterAction, kmsg.ACLResourceTypeCluster, security.ClusterName),
 		grant("node", kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeCluster, security.ClusterName),
 		grant("alice", kmsg.ACLOperationAll, kmsg.ACLResourceTypeTopic, "a"))
-	broker := p.launch(2, withACLs("node")...)
+	broker := p.launch(2, append(withACLs("node"), autoCreate)...)
 	broker.awaitServing()
 	alice := broker.clientAs("alice", "PLAINTEXT")
 	req := &kmsg.MetadataRequest{AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: new("a")}}}
-	if _, err := req.RequestWith(broker.context(), alice); err != nil {
+	if _, err := req.RequestWith(testwait.Context(t), alice); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the topic exists", func() bool { return broker.Image().Topics.ByName("a") != nil })
+	testwait.Until(t, "the topic exists", func() bool { return broker.Image().Topics.ByName("a") != nil })
 
-	created, err := kadm.NewClient(alice).CreateTopics(broker.context(), 1, 1, nil, "b")
-	if err != nil || created["b"].Err == nil || !strings.Contains(controller.log.String(), "User:alice --operation Create --topic b") {
+	created, err := kadm.NewClient(alice).CreateTopics(testwait.Context(t), 1, 1, nil, "b")
+	if err != nil || created["b"].Err == nil {
 		t.Errorf("%+v, %v\n%s", created, err, controller.log)
 	}
+	controller.log.Await(t, "User:alice --operation Create --topic b")
 	// The broker that forwards a change enforces it before it responds.
 	broker.createACLs(broker.clientAs("admin", "PLAINTEXT"), grant("alice", kmsg.ACLOperationRead, kmsg.ACLResourceTypeGroup, "g"))
 	client := security.Client{Principal: "User:alice", Address: netip.MustParseAddr("127.0.0.1")}

@@ -2,9 +2,9 @@ package node
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/kraft/metadata/image"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -18,7 +18,7 @@ func (f *fixture) requestTopic(topic string) {
 	req := kmsg.NewPtrMetadataRequest()
 	req.AllowAutoTopicCreation = true
 	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
-	_, err := req.RequestWith(f.context(), client.SeedBrokers()[0])
+	_, err := req.RequestWith(testwait.Context(f.t), client.SeedBrokers()[0])
 	noError(f.t, err)
 }
 
@@ -26,7 +26,7 @@ func (f *fixture) requestTopic(topic string) {
 func (f *fixture) awaitShape(name string) string {
 	f.t.Helper()
 	var topic *image.Topic
-	eventually(f.t, name+" exists", func() bool {
+	testwait.Until(f.t, name+" exists", func() bool {
 		topic = f.Image().Topics.ByName(name)
 		return topic != nil
 	})
@@ -48,7 +48,7 @@ func TestAutoCreatedTopicHasTheValuesThatAreSetOnItsBroker(t *testing.T) {
 		4: {"num.partitions=1"},
 		5: {"default.replication.factor=5"},
 	} {
-		n := p.launch(id, settings...)
+		n := p.launch(id, append(settings, autoCreate)...)
 		t.Cleanup(func() { _ = n.Kill() })
 		nodes[id] = n
 	}
@@ -62,11 +62,11 @@ func TestAutoCreatedTopicHasTheValuesThatAreSetOnItsBroker(t *testing.T) {
 			t.Errorf("%s is %s, want %s", topic, got, want)
 		}
 	}
-	_, err := nodes[2].adminClient().CreateTopic(nodes[2].context(), -1, -1, nil, "requested")
+	_, err := nodes[2].adminClient().CreateTopic(testwait.Context(t), -1, -1, nil, "requested")
 	noError(t, err)
 	if got := nodes[2].awaitShape("requested"); got != "4x2" {
 		t.Errorf("CreateTopics gives %s, want the controller's 4x2", got)
 	}
 	nodes[5].requestTopic("too-many")
-	eventually(t, "the log names the key", func() bool { return strings.Contains(nodes[5].log.String(), "setting=default.replication.factor\n") })
+	nodes[5].log.Await(t, "setting=default.replication.factor\n")
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/kraft/quorum"
@@ -94,12 +95,12 @@ func TestReadyzCanWaitForARestartedBrokerToCatchUp(t *testing.T) {
 		return code
 	}
 	throttle := func(rate string) {
-		if _, err := admin.AlterBrokerConfigs(nodes[1].context(), []kadm.AlterConfig{{Name: "leader.replication.throttled.rate", Value: &rate}}, 1); err != nil {
+		if _, err := admin.AlterBrokerConfigs(testwait.Context(t), []kadm.AlterConfig{{Name: "leader.replication.throttled.rate", Value: &rate}}, 1); err != nil {
 			t.Fatal(err)
 		}
 	}
 	configs := map[string]*string{"leader.replication.throttled.replicas": new("*")}
-	if _, err := admin.CreateTopic(nodes[1].context(), 1, 2, configs, "t"); err != nil {
+	if _, err := admin.CreateTopic(testwait.Context(t), 1, 2, configs, "t"); err != nil {
 		t.Fatal(err)
 	}
 	throttle("1")
@@ -108,30 +109,30 @@ func TestReadyzCanWaitForARestartedBrokerToCatchUp(t *testing.T) {
 	producer, done := nodes[1].client(kgo.DefaultProduceTopic("t"), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	defer done()
 	for range 6 {
-		if err := producer.ProduceSync(nodes[1].context(), kgo.SliceRecord(make([]byte, 512<<10))).FirstErr(); err != nil {
+		if err := producer.ProduceSync(testwait.Context(t), kgo.SliceRecord(make([]byte, 512<<10))).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
 	}
 
 	restarted := p.start(2)[2]
-	eventually(t, "the broker is ready", func() bool { return status(restarted, "") == http.StatusOK })
+	testwait.Until(t, "the broker is ready", func() bool { return status(restarted, "") == http.StatusOK })
 	if code, body := restarted.get("/readyz?caught-up=true"); code != http.StatusServiceUnavailable || !strings.Contains(body, "1 of this broker's replicas") {
 		t.Errorf("outside the ISR: %d %s", code, body)
 	}
 	if off, bad := status(restarted, "?caught-up=false"), status(restarted, "?caught-up"); off != http.StatusOK || bad != http.StatusBadRequest {
 		t.Errorf("caught-up=false gives %d, and no value %d", off, bad)
 	}
-	eventually(t, "its peer has caught up", func() bool { return status(nodes[1], "?caught-up=true") == http.StatusOK })
+	testwait.Until(t, "its peer has caught up", func() bool { return status(nodes[1], "?caught-up=true") == http.StatusOK })
 	throttle("1000000000")
-	eventually(t, "the broker has caught up", func() bool { return status(restarted, "?caught-up=true") == http.StatusOK })
+	testwait.Until(t, "the broker has caught up", func() bool { return status(restarted, "?caught-up=true") == http.StatusOK })
 	if isr := restarted.partition("t").ISR; len(isr) != 2 {
 		t.Errorf("caught up with the ISR %v", isr)
 	}
-	eventually(t, "the broker is in sync", func() bool { return status(restarted, "?in-sync=true") == http.StatusOK })
+	testwait.Until(t, "the broker is in sync", func() bool { return status(restarted, "?in-sync=true") == http.StatusOK })
 
 	// Without a controller, the broker cannot know whether it still is.
 	nodes[1].stop()
-	eventually(t, "the broker is out of sync", func() bool { return status(restarted, "?in-sync=true") == http.StatusServiceUnavailable })
+	testwait.Until(t, "the broker is out of sync", func() bool { return status(restarted, "?in-sync=true") == http.StatusServiceUnavailable })
 	if code := status(restarted, "?caught-up=true"); code != http.StatusOK {
 		t.Errorf("the broker has caught up before, but responds with %d", code)
 	}

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -11,6 +10,7 @@ import (
 
 	"barnabas/internal/base/clock"
 	"barnabas/internal/base/clock/clocktest"
+	"barnabas/internal/base/testwait"
 )
 
 // settableClock is the system's clock with a wall clock that is ahead by step.
@@ -36,28 +36,28 @@ func TestAStepOfTheClockDeletesNothing(t *testing.T) {
 	f.produce("kept", 0, 10)
 	c, _ := f.client(kgo.TransactionalID("idle"))
 	admin := kadm.NewClient(c)
-	if _, _, err := c.ProducerID(f.context()); err != nil {
+	if _, _, err := c.ProducerID(testwait.Context(t)); err != nil {
 		t.Fatal(err)
 	}
-	if err := admin.CommitAllOffsets(f.context(), "readers", kadm.Offsets{"kept": {0: {Topic: "kept", At: 4}}}); err != nil {
+	if err := admin.CommitAllOffsets(testwait.Context(t), "readers", kadm.Offsets{"kept": {0: {Topic: "kept", At: 4}}}); err != nil {
 		t.Fatal(err)
 	}
 
 	wall.step.Store(int64(10 * 24 * time.Hour))
 	f.produce("short", 0, 10)
-	eventually(t, "retention goes on by the earlier clock", func() bool { return f.logStart("short") == 10 })
-	eventually(t, "the step is reported", func() bool { return strings.Contains(log.String(), "the system clock has jumped") })
+	testwait.Until(t, "retention goes on by the earlier clock", func() bool { return f.logStart("short") == 10 })
+	log.Await(t, "the system clock has jumped")
 
 	if got := f.logStart("kept"); got != 0 {
 		t.Errorf("the log starts at %d", got)
 	}
-	if offsets, err := admin.FetchOffsets(f.context(), "readers"); err != nil || offsets["kept"][0].At != 4 {
+	if offsets, err := admin.FetchOffsets(testwait.Context(t), "readers"); err != nil || offsets["kept"][0].At != 4 {
 		t.Errorf("the group has the offsets %v: %v", offsets, err)
 	}
-	if ids, err := admin.ListTransactions(f.context(), nil, nil); err != nil || len(ids) != 1 {
+	if ids, err := admin.ListTransactions(testwait.Context(t), nil, nil); err != nil || len(ids) != 1 {
 		t.Errorf("the transactional ids are %v: %v", ids, err)
 	}
-	if producers, err := admin.DescribeProducers(f.context(), kadm.TopicsSet{"kept": {0: {}}}); err != nil || len(producers.SortedProducers()) != 1 {
+	if producers, err := admin.DescribeProducers(testwait.Context(t), kadm.TopicsSet{"kept": {0: {}}}); err != nil || len(producers.SortedProducers()) != 1 {
 		t.Errorf("the producers are %v: %v", producers, err)
 	}
 }
@@ -77,8 +77,9 @@ func TestABrokerThatStartsWithItsClockAheadGoesByTheControllers(t *testing.T) {
 	f.create("short", 1, map[string]*string{"retention.ms": &short})
 	f.produce("kept", 0, 10)
 	f.produce("short", 0, 10)
-	eventually(t, "retention goes by the controller's clock", func() bool { return f.logStart("short") == 10 })
-	if got := f.logStart("kept"); got != 0 || !strings.Contains(log.String(), "the system clock is ahead of the active controller's") {
+	testwait.Until(t, "retention goes by the controller's clock", func() bool { return f.logStart("short") == 10 })
+	log.Await(t, "the system clock is ahead of the active controller's")
+	if got := f.logStart("kept"); got != 0 {
 		t.Errorf("the log starts at %d, and the node logged:\n%s", got, log)
 	}
 }
@@ -86,7 +87,7 @@ func TestABrokerThatStartsWithItsClockAheadGoesByTheControllers(t *testing.T) {
 func (f *fixture) logStart(topic string) int64 {
 	c, closeClient := f.client()
 	defer closeClient()
-	offsets, err := kadm.NewClient(c).ListStartOffsets(f.context(), topic)
+	offsets, err := kadm.NewClient(c).ListStartOffsets(testwait.Context(f.t), topic)
 	if err != nil {
 		f.t.Fatal(err)
 	}

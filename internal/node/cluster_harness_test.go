@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"barnabas/internal/base/ports"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/node/datadirs"
 )
 
@@ -53,7 +54,7 @@ func newPlan(t *testing.T, voters int, roles ...string) *plan {
 	return p
 }
 
-func (p *plan) options(id int, overrides ...string) (Options, *lines) {
+func (p *plan) options(id int, overrides ...string) (Options, *testwait.Log) {
 	var listeners []string
 	if strings.Contains(p.roles[id], "broker") {
 		listeners = append(listeners, "PLAINTEXT://"+p.clients[id])

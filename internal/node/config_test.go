@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
 
@@ -39,7 +40,7 @@ func (f *fixture) alter(kind kmsg.ConfigResourceType, name string, changes ...st
 	r.Resources = append(r.Resources, rr)
 	cl, done := f.client()
 	defer done()
-	resp, err := r.RequestWith(f.context(), cl)
+	resp, err := r.RequestWith(testwait.Context(f.t), cl)
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -69,7 +70,7 @@ func (f *fixture) write(r *kgo.Record) error {
 	f.t.Helper()
 	cl, done := f.client(kgo.RequiredAcks(kgo.AllISRAcks()), kgo.RecordRetries(0), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(64<<20), kgo.DisableIdempotentWrite())
 	defer done()
-	return cl.ProduceSync(f.context(), r).FirstErr()
+	return cl.ProduceSync(testwait.Context(f.t), r).FirstErr()
 }
 
 // first is the header of the first batch of the topic's only partition.
@@ -128,7 +129,7 @@ func recreate(n *fixture, topic string) {
 	cl, done := n.client()
 	defer done()
 	if n.Image().Topics.ByName(topic) != nil {
-		if _, err := kadm.NewClient(cl).DeleteTopic(n.context(), topic); err != nil {
+		if _, err := kadm.NewClient(cl).DeleteTopic(testwait.Context(n.t), topic); err != nil {
 			n.t.Fatal(err)
 		}
 	}
@@ -197,12 +198,12 @@ func TestLimitsOfConnectionsChangeOnTheRunningNode(t *testing.T) {
 	served := func() bool {
 		cl, done := n.client(kgo.RequestRetries(0))
 		defer done()
-		return cl.Ping(n.context()) == nil
+		return cl.Ping(testwait.Context(t)) == nil
 	}
 	// The change itself needs a connection, and so does taking it back: the limit
 	// of zero is lifted for another address only.
 	held, _ := n.client()
-	if err := held.Ping(n.context()); err != nil {
+	if err := held.Ping(testwait.Context(t)); err != nil {
 		t.Fatal(err)
 	}
 	change := func(changes ...string) {
@@ -219,7 +220,7 @@ func TestLimitsOfConnectionsChangeOnTheRunningNode(t *testing.T) {
 			rr.Configs = append(rr.Configs, k)
 		}
 		r.Resources = append(r.Resources, rr)
-		resp, err := r.RequestWith(n.context(), held)
+		resp, err := r.RequestWith(testwait.Context(t), held)
 		if err != nil || resp.Resources[0].ErrorCode != 0 {
 			t.Fatalf("%v, %+v", err, resp)
 		}
@@ -258,7 +259,7 @@ func TestLimitsOfConnectionsChangeOnTheRunningNode(t *testing.T) {
 		t.Errorf("a connection beyond max.connections: %v", err)
 	}
 	change("max.connections")
-	if err := answered(patience); err != nil {
+	if err := answered(testwait.Limit); err != nil {
 		t.Errorf("a connection that waited: %v", err)
 	}
 }
@@ -272,7 +273,7 @@ func TestCordonedDirectoriesGetNoNewPartitions(t *testing.T) {
 		return func() bool { return len(n.Image().Cluster.Broker(1).Cordoned) == dirs }
 	}
 	n.set(onBroker, "1", "cordoned.log.dirs="+a)
-	eventually(t, "the controller knows", cordoned(1))
+	testwait.Until(t, "the controller knows", cordoned(1))
 	n.create("t", 4, nil)
 	if in, _ := filepath.Glob(filepath.Join(a, "t-*")); len(in) > 0 {
 		t.Errorf("in the cordoned directory: %v", in)
@@ -281,14 +282,14 @@ func TestCordonedDirectoriesGetNoNewPartitions(t *testing.T) {
 		t.Errorf("in the other directory: %v", in)
 	}
 	n.set(onBroker, "1", "cordoned.log.dirs=*")
-	eventually(t, "the controller knows of both", cordoned(2))
+	testwait.Until(t, "the controller knows of both", cordoned(2))
 	cl, done := n.client()
 	defer done()
-	if _, err := kadm.NewClient(cl).CreateTopic(n.context(), 1, 1, nil, "u"); !errors.Is(err, kerr.InvalidReplicationFactor) {
+	if _, err := kadm.NewClient(cl).CreateTopic(testwait.Context(t), 1, 1, nil, "u"); !errors.Is(err, kerr.InvalidReplicationFactor) {
 		t.Errorf("a topic without a place: %v", err)
 	}
 	n.set(onBroker, "1", "-cordoned.log.dirs")
-	eventually(t, "no directory is cordoned", cordoned(0))
+	testwait.Until(t, "no directory is cordoned", cordoned(0))
 	n.create("u", 1, nil)
 }
 
@@ -300,7 +301,7 @@ func TestLoggersChangeOnTheRunningNode(t *testing.T) {
 		defer done()
 		r := kmsg.NewPtrDescribeConfigsRequest()
 		r.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: onLogger, ResourceName: "1"}}
-		resp, err := r.RequestWith(n.context(), cl)
+		resp, err := r.RequestWith(testwait.Context(t), cl)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -318,7 +319,7 @@ func TestLoggersChangeOnTheRunningNode(t *testing.T) {
 	n.create("quiet", 1, nil)
 	n.set(onLogger, "1", "-barnabas.controller")
 	n.create("loud", 1, nil)
-	if log := n.log.String(); strings.Contains(log, "quiet") || !strings.Contains(log, "loud") {
+	if strings.Contains(n.log.Await(t, "loud"), "quiet") {
 		t.Error("the level of the controller's logger does not count")
 	}
 	n.set(onLogger, "1", "root=ERROR")
@@ -343,7 +344,7 @@ func TestConfigurationsOutliveTheNode(t *testing.T) {
 	if err := n.write(&kgo.Record{Topic: "t", Value: make([]byte, 5000)}); !errors.Is(err, kerr.MessageTooLarge) {
 		t.Error(err)
 	}
-	if got := strings.Count(n.log.String(), "key=num.io.threads"); got != 1 {
+	if got := strings.Count(n.log.Await(t, "key=num.io.threads"), "key=num.io.threads"); got != 1 {
 		t.Errorf("%d warnings about a key without effect", got)
 	}
 }

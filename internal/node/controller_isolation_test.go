@@ -7,6 +7,7 @@ import (
 	"sync"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/protocol/peer"
 
 	"barnabas/internal/base/chans"
@@ -46,7 +47,7 @@ func TestTheControllerDoesNotWaitForDNS(t *testing.T) {
 		return nil, errors.New("no name server")
 	}}
 	p := newPlan(t, 1, "controller")
-	n := p.start(1)[1]
+	p.start(1)
 	defer close(release)
 
 	c := peer.NewClient(p.controllers[1], peer.Options{})
@@ -57,10 +58,10 @@ func TestTheControllerDoesNotWaitForDNS(t *testing.T) {
 			ResourceType: kmsg.ConfigResourceTypeBroker,
 			Configs:      []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "max.connections.per.ip.overrides", Value: &value}},
 		}}
-		resp, err := c.Do(n.context(), req)
+		resp, err := c.Do(testwait.Context(t), req)
 		if err != nil || resp.(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode != 0 {
 			t.Fatalf("%+v, %v", resp, err)
 		}
-		eventually(t, "the name is being resolved", func() bool { return chans.IsClosed(asked) })
+		testwait.Until(t, "the name is being resolved", func() bool { return chans.IsClosed(asked) })
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"net"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/protocol/peer"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -43,7 +44,7 @@ func TestForwardedRequestsAreAdvertisedWithinTheControllersRange(t *testing.T) {
 	advertised := func(n *fixture) map[kmsg.Key][2]int16 {
 		c := peer.NewClient(n.address(), peer.Options{})
 		defer c.Close()
-		resp, err := c.Do(n.context(), &kmsg.ApiVersionsRequest{Version: 2})
+		resp, err := c.Do(testwait.Context(t), &kmsg.ApiVersionsRequest{Version: 2})
 		if err != nil {
 			t.Fatal(err)
 		}

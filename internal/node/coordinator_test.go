@@ -1,10 +1,12 @@
 package node
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/broker/coordinator/group"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/node/adminhttp"
@@ -19,8 +21,8 @@ func (f *fixture) findGroup(c *kgo.Client, group string) {
 	f.t.Helper()
 	req := kmsg.NewPtrFindCoordinatorRequest()
 	req.CoordinatorKey, req.CoordinatorKeys = group, []string{group}
-	eventually(f.t, "a coordinator of "+group, func() bool {
-		resp, err := req.RequestWith(f.context(), c)
+	testwait.Until(f.t, "a coordinator of "+group, func() bool {
+		resp, err := req.RequestWith(testwait.Context(f.t), c)
 		if err != nil {
 			f.t.Fatal(err)
 		}
@@ -56,14 +58,17 @@ func TestTopicOfGroupsIsMadeWhenSomebodyLooksForACoordinator(t *testing.T) {
 		t.Errorf("%d partitions", topic.Len())
 	}
 	for partition := range int32(7) {
-		eventually(t, "the coordinator is loaded", func() bool { return f.groupCode(partition) == kafka.ErrNone })
+		testwait.Until(t, "the coordinator is loaded", func() bool { return f.groupCode(partition) == kafka.ErrNone })
 	}
 	if code := f.groupCode(7); code != kafka.ErrNotCoordinator {
 		t.Errorf("behind the last partition: %v", code)
 	}
-	if st := f.broker.groups.Stats(); st.Active != 7 || st.Loads != 7 {
-		t.Errorf("%+v", st)
-	}
+	testwait.NoError(t, "seven loads", func() error {
+		if st := f.broker.groups.Stats(); st.Active != 7 || st.Loads != 7 {
+			return fmt.Errorf("the counts are %+v", st)
+		}
+		return nil
+	})
 }
 
 // TestGroupsHaveToWaitWhileTheirPartitionIsLoaded keeps the log of a partition from
@@ -75,7 +80,7 @@ func TestGroupsHaveToWaitWhileTheirPartitionIsLoaded(t *testing.T) {
 	c, closeClient := f.client()
 	f.findGroup(c, "g")
 	for partition := range int32(2) {
-		eventually(t, "the coordinator is loaded", func() bool { return f.groupCode(partition) == kafka.ErrNone })
+		testwait.Until(t, "the coordinator is loaded", func() bool { return f.groupCode(partition) == kafka.ErrNone })
 	}
 	closeClient()
 	f.stop()
@@ -87,18 +92,17 @@ func TestGroupsHaveToWaitWhileTheirPartitionIsLoaded(t *testing.T) {
 	f.awaitServing()
 	c, _ = f.client()
 	f.findGroup(c, "g")
-	eventually(t, "the other coordinator is loaded", func() bool { return f.groupCode(0) == kafka.ErrNone })
+	testwait.Until(t, "the other coordinator is loaded", func() bool { return f.groupCode(0) == kafka.ErrNone })
 	if code := f.groupCode(1); code != kafka.ErrCoordinatorLoadInProgress {
 		t.Errorf("before its log is open: %v", code)
 	}
-	if _, r := f.ready(); r.Groups.Partitions != (adminhttp.Progress{Done: 1, Total: 2}) {
-		t.Errorf("ready: %+v", r.Groups)
-	}
-	if _, page := f.get("/metrics"); !strings.Contains(page, `kafka_server_group_coordinator_metrics_num_partitions{state="loading"} 1`) {
-		t.Errorf("metrics:\n%s", page)
-	}
+	testwait.Equal(t, "the progress of the coordinators", adminhttp.Progress{Done: 1, Total: 2}, func() adminhttp.Progress {
+		_, r := f.ready()
+		return r.Groups.Partitions
+	})
+	f.awaitLines(`kafka_server_group_coordinator_metrics_num_partitions{state="loading"} 1`)
 	release()
-	eventually(t, "the coordinator is loaded", func() bool { return f.groupCode(1) == kafka.ErrNone })
+	testwait.Until(t, "the coordinator is loaded", func() bool { return f.groupCode(1) == kafka.ErrNone })
 }
 
 // TestAStopTellsOfItsCoordinatorsInOneLine: not of each partition of their topic.
@@ -108,7 +112,7 @@ func TestAStopTellsOfItsCoordinatorsInOneLine(t *testing.T) {
 	c, closeClient := f.client()
 	f.findGroup(c, "g")
 	for partition := range int32(20) {
-		eventually(t, "the coordinator is loaded", func() bool { return f.groupCode(partition) == kafka.ErrNone })
+		testwait.Until(t, "the coordinator is loaded", func() bool { return f.groupCode(partition) == kafka.ErrNone })
 	}
 	closeClient()
 	f.stop()

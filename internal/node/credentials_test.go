@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/security/scram"
@@ -38,7 +39,7 @@ func TestControllersLogInWithSCRAMBeforeTheyHaveALeader(t *testing.T) {
 		_, _ = admin.AlterUserSCRAMs(t.Context(), nil, []kadm.UpsertSCRAM{{User: "node", Mechanism: kadm.ScramSha256, Iterations: 5000, Password: "new"}})
 	}(nodes[0].adminClient())
 	for _, n := range nodes {
-		eventually(t, "the new password is replicated", func() bool {
+		testwait.Until(t, "the new password is replicated", func() bool {
 			r, _ := n.Image().SCRAM.Get(image.SCRAMKey{Mechanism: first.Mechanism, User: "node"})
 			return r.Iterations == 5000
 		})
@@ -51,13 +52,13 @@ func TestControllersLogInWithSCRAMBeforeTheyHaveALeader(t *testing.T) {
 	for password, want := range map[string]error{"old": kerr.SaslAuthenticationFailed, "new": nil} {
 		c, err := kgo.NewClient(kgo.SeedBrokers(p.controllers[1]), kgo.SASL(clientscram.Auth{User: "node", Pass: password}.AsSha256Mechanism()))
 		noError(t, err)
-		if _, err := c.SeedBrokers()[0].Request(alone.context(), kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()); !errors.Is(err, want) {
+		if _, err := c.SeedBrokers()[0].Request(testwait.Context(t), kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()); !errors.Is(err, want) {
 			t.Errorf("the %s password, without a quorum: %v", password, err)
 		}
 		c.Close()
 	}
 	second := run(2, "new")
-	eventually(t, "the restarted controllers have loaded the log", func() bool {
+	testwait.Until(t, "the restarted controllers have loaded the log", func() bool {
 		return alone.controller.image.Load().SCRAM.Len() == 1 && second.controller.image.Load().SCRAM.Len() == 1
 	})
 	noError(t, errors.Join(alone.Kill(), second.Kill()))

@@ -15,9 +15,11 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"barnabas/internal/base/testwait"
 )
 
-var damageSeeds = flag.Int("damage-seeds", 1, "places at which each kind of file is damaged")
+var damageSeeds = flag.Int("seeds", 1, "places at which each kind of file is damaged")
 
 // damagedKind is a kind of file and what becomes of a node that finds it damaged.
 type damagedKind struct {
@@ -65,7 +67,7 @@ func damageFolder(t *testing.T) (clean, killed string) {
 		n.create(topic, 1, map[string]*string{"internal.segment.bytes": &small, "index.interval.bytes": &interval})
 		c, done := n.client(kgo.DefaultProduceTopic(topic))
 		for i := range damageRecords {
-			if err := c.ProduceSync(n.context(), kgo.StringRecord(fmt.Sprint(i))).FirstErr(); err != nil {
+			if err := c.ProduceSync(testwait.Context(t), kgo.StringRecord(fmt.Sprint(i))).FirstErr(); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -138,7 +140,7 @@ func damageAndStart(t *testing.T, kind damagedKind, folder, how string, seed uin
 			staysRefused(t, dir)
 		}
 		return
-	case <-time.After(patience):
+	case <-time.After(testwait.Limit):
 		t.Fatalf("neither serving nor failed\n%s", log)
 	}
 	f.consumeStrings("b")
@@ -158,11 +160,7 @@ func staysRefused(t *testing.T, dir string) {
 	t.Helper()
 	o, log := options(t, dir)
 	f := launch(t, o, log)
-	select {
-	case <-f.Failed():
-	case <-time.After(patience):
-		t.Errorf("the second start does not refuse\n%s", log)
-	}
+	testwait.Receive(t, "the second start to refuse", f.Failed())
 }
 
 // damage changes a file of the kind and returns its path, "" if there is none.
@@ -217,7 +215,7 @@ func (f *fixture) consumeStrings(topic string) {
 	c, done := f.client(kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	defer done()
 	for next := 0; next < damageRecords; {
-		fetches := c.PollFetches(f.context())
+		fetches := c.PollFetches(testwait.Context(f.t))
 		if err := fetches.Err(); err != nil && !errors.Is(err, context.Canceled) {
 			f.t.Fatalf("topic %s after %d records: %v\n%s", topic, next, err, f.log)
 		}

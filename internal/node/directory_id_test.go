@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/storage/logdir"
 
@@ -31,7 +32,7 @@ func TestSimilarDirectoryIDsAreDifferentDisks(t *testing.T) {
 	p := newPlan(t, 1, "controller", "broker")
 	nodes := p.start(1, 2)
 	c, done := nodes[2].client()
-	if _, err := kadm.NewClient(c).CreateTopic(nodes[2].context(), 1, 1, nil, "a"); err != nil {
+	if _, err := kadm.NewClient(c).CreateTopic(testwait.Context(t), 1, 1, nil, "a"); err != nil {
 		t.Fatal(err)
 	}
 	done()
@@ -59,7 +60,7 @@ func TestAVoterKeepsReplicasThatItGotWhileItRenewedItsDirectoryID(t *testing.T) 
 			t.Fatal(err)
 		}
 		n = p.start(3)[3]
-		eventually(t, "the node is a voter under a new id", func() bool {
+		testwait.Until(t, "the node is a voter under a new id", func() bool {
 			s := n.quorum.Status()
 			return s.IsVoter && !s.ChangingVoters && !s.Voters.Contains(old.ReplicaKey)
 		})
@@ -67,11 +68,11 @@ func TestAVoterKeepsReplicasThatItGotWhileItRenewedItsDirectoryID(t *testing.T) 
 	loseVotes()
 	first := n.broker.replicas.Dirs()[0].ID()
 	c, done := n.client()
-	if _, err := kadm.NewClient(c).CreateTopic(n.context(), 1, 3, nil, "a"); err != nil {
+	if _, err := kadm.NewClient(c).CreateTopic(testwait.Context(t), 1, 3, nil, "a"); err != nil {
 		t.Fatal(err)
 	}
 	done()
-	eventually(t, "the replica is assigned to the first id", func() bool {
+	testwait.Until(t, "the replica is assigned to the first id", func() bool {
 		topic := n.Image().Topics.ByName("a")
 		if topic == nil {
 			return false

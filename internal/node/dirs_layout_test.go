@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/kraft/metalog"
 	"barnabas/internal/kraft/quorum"
@@ -28,9 +29,9 @@ func noError(t *testing.T, err error) {
 func (f *fixture) expectOffsets(topic string, start, end int64) {
 	f.t.Helper()
 	admin := f.adminClient()
-	starts, err := admin.ListStartOffsets(f.context(), topic)
+	starts, err := admin.ListStartOffsets(testwait.Context(f.t), topic)
 	noError(f.t, err)
-	ends, err := admin.ListEndOffsets(f.context(), topic)
+	ends, err := admin.ListEndOffsets(testwait.Context(f.t), topic)
 	noError(f.t, err)
 	if s, e := starts[topic][0], ends[topic][0]; s.Offset != start || e.Offset != end {
 		f.t.Fatalf("offsets are %+v to %+v, want %d to %d", s, e, start, end)
@@ -53,7 +54,7 @@ func stoppedWithRecords(t *testing.T, dir string) {
 	f.produce("t", 0, 10)
 	var to kadm.Offsets
 	to.AddOffset("t", 0, 4, -1)
-	_, err := f.adminClient().DeleteRecords(f.context(), to)
+	_, err := f.adminClient().DeleteRecords(testwait.Context(t), to)
 	noError(t, err)
 	f.stop()
 }
@@ -104,12 +105,12 @@ func TestLinkedPartitionIsDeletedWithItsSegments(t *testing.T) {
 			f := start(t, dir+","+other, "log.segment.delete.delay.ms=0")
 			f.expectOffsets("t", 4, 10)
 			if how == "delete" {
-				_, err = f.adminClient().DeleteTopic(f.context(), "t")
+				_, err = f.adminClient().DeleteTopic(testwait.Context(t), "t")
 			} else {
-				_, err = f.adminClient().AlterAllReplicaLogDirs(f.context(), kadm.AlterReplicaLogDirsReq{other: {"t": {0: {}}}})
+				_, err = f.adminClient().AlterAllReplicaLogDirs(testwait.Context(t), kadm.AlterReplicaLogDirsReq{other: {"t": {0: {}}}})
 			}
 			noError(t, err)
-			eventually(t, "the link is removed", func() bool {
+			testwait.Until(t, "the link is removed", func() bool {
 				left, err := filepath.Glob(filepath.Join(dir, "t-0*"))
 				return err == nil && len(left) == 0
 			})
@@ -173,10 +174,10 @@ func TestRelativeLogDirectoriesAreReportedAsAbsolute(t *testing.T) {
 	f.produce("t", 0, 1)
 	admin := f.adminClient()
 	two := filepath.Join(base, "two")
-	moves, err := admin.AlterBrokerReplicaLogDirs(f.context(), int32(f.config.Node.ID), kadm.AlterReplicaLogDirsReq{two: {"t": {0: {}}}})
+	moves, err := admin.AlterBrokerReplicaLogDirs(testwait.Context(t), int32(f.config.Node.ID), kadm.AlterReplicaLogDirsReq{two: {"t": {0: {}}}})
 	noError(t, err)
 	noError(t, moves["t"][0].Err)
-	dirs, err := admin.DescribeBrokerLogDirs(f.context(), int32(f.config.Node.ID), nil)
+	dirs, err := admin.DescribeBrokerLogDirs(testwait.Context(t), int32(f.config.Node.ID), nil)
 	noError(t, err)
 	if got := dirs.Sorted(); len(got) != 2 || got[0].Dir != filepath.Join(base, "one") || got[1].Dir != two {
 		t.Errorf("directories: %+v", got)

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -43,7 +44,7 @@ func folderIn(t *testing.T, dir string) string {
 // which its folder lies.
 func (f *fixture) await(topic string, partitions int32, dirs ...string) {
 	f.t.Helper()
-	eventually(f.t, "the metadata has the directories", func() bool {
+	testwait.Until(f.t, "the metadata has the directories", func() bool {
 		img := f.Image()
 		for number := range partitions {
 			p := img.Topics.ByName(topic).Partition(number)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
 
@@ -14,13 +15,13 @@ import (
 // partition is the first partition of a topic in the node's metadata.
 func (f *fixture) partition(topic string) *image.Partition {
 	f.t.Helper()
-	eventually(f.t, "the node knows topic "+topic, func() bool { return f.Image().Topics.ByName(topic) != nil })
+	testwait.Until(f.t, "the node knows topic "+topic, func() bool { return f.Image().Topics.ByName(topic) != nil })
 	return f.Image().Topics.ByName(topic).Partition(0)
 }
 
 func (f *fixture) awaitFenced(id kafka.BrokerID) {
 	f.t.Helper()
-	eventually(f.t, fmt.Sprint("broker ", id, " is fenced"), func() bool { return f.Image().Cluster.Broker(id).Fenced })
+	testwait.Until(f.t, fmt.Sprint("broker ", id, " is fenced"), func() bool { return f.Image().Cluster.Broker(id).Fenced })
 }
 
 func TestReplicasSpanRacksAndLeadersReturnToThePreferredReplica(t *testing.T) {
@@ -35,7 +36,7 @@ func TestReplicasSpanRacksAndLeadersReturnToThePreferredReplica(t *testing.T) {
 	first := start(1)
 	_ = start(2)
 	third := start(3)
-	if _, err := first.adminClient().CreateTopic(first.context(), 6, 2, nil, "t"); err != nil {
+	if _, err := first.adminClient().CreateTopic(testwait.Context(t), 6, 2, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
 	for number, partition := range first.Image().Topics.ByName("t").All() {
@@ -58,7 +59,7 @@ func TestReplicasSpanRacksAndLeadersReturnToThePreferredReplica(t *testing.T) {
 		t.Fatal("no leadership has moved")
 	}
 	third = start(3)
-	eventually(t, "the preferred replicas lead", func() bool { return displaced() == 0 })
+	testwait.Until(t, "the preferred replicas lead", func() bool { return displaced() == 0 })
 	third.consume("t", 12)
 }
 
@@ -67,7 +68,7 @@ func TestAnUncleanElectionByConfigurationLosesOnlyTheUnreplicatedRecords(t *test
 	p := newPlan(t, 1, "controller", "broker", "broker")
 	controller := p.launchAs(1, p.cluster, "unclean.leader.election.interval.ms=20")
 	nodes := p.start(2, 3)
-	if _, err := nodes[2].adminClient().CreateTopic(nodes[2].context(), 1, 2, nil, "t"); err != nil {
+	if _, err := nodes[2].adminClient().CreateTopic(testwait.Context(t), 1, 2, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
 	nodes[2].produce("t", 0, 10)
@@ -81,17 +82,17 @@ func TestAnUncleanElectionByConfigurationLosesOnlyTheUnreplicatedRecords(t *test
 		t.Fatalf("broker %d leads without unclean.leader.election.enable", leader)
 	}
 	change := []kadm.AlterConfig{{Name: "unclean.leader.election.enable", Value: kadm.StringPtr("true")}}
-	if resp, err := stale.adminClient().AlterTopicConfigs(stale.context(), change, "t"); err != nil || resp[0].Err != nil {
+	if resp, err := stale.adminClient().AlterTopicConfigs(testwait.Context(t), change, "t"); err != nil || resp[0].Err != nil {
 		t.Fatalf("%+v, %v", resp, err)
 	}
-	eventually(t, "the stale replica leads", func() bool { return stale.partition("t").Leader == 3 })
+	testwait.Until(t, "the stale replica leads", func() bool { return stale.partition("t").Leader == 3 })
 	stale.produce("t", 10, 10)
 	if n := controller.controller.controller.Stats().UncleanElections; n != 1 {
 		t.Errorf("%d unclean elections", n)
 	}
 
 	back := p.start(2)[2]
-	eventually(t, "the former leader is in sync", func() bool { return slices.Contains(back.partition("t").ISR, 2) })
+	testwait.Until(t, "the former leader is in sync", func() bool { return slices.Contains(back.partition("t").ISR, 2) })
 	stale.stop()
 	back.awaitFenced(3)
 	back.consume("t", 20)

@@ -5,6 +5,7 @@ import (
 	"syscall"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/protocol/kafka"
 )
@@ -59,7 +60,7 @@ func filledDirectories(t *testing.T) (clean, killed *vfs.Mem, bad, good int32) {
 }
 
 // startOn starts a node with its directories on a disk.
-func startOn(t *testing.T, disk *vfs.Mem) (*Node, *lines, error) {
+func startOn(t *testing.T, disk *vfs.Mem) (*Node, *testwait.Log, error) {
 	t.Helper()
 	o, log := options(t, "/one,/two")
 	o.NewFS = func() vfs.FS { return disk }
@@ -86,7 +87,7 @@ func TestADirectoryThatCannotBeReadAtTheStart(t *testing.T) {
 			}
 			f := watched(t, n, log)
 			f.awaitServing()
-			eventually(t, "the directory is offline", func() bool { return strings.Contains(log.String(), "level=ERROR") })
+			log.Await(t, "level=ERROR")
 			<-f.broker.replicas.Recovered()
 			f.leads("u", good)
 			if code := f.produceOnce("u", good); code != kafka.ErrNone {
@@ -96,7 +97,7 @@ func TestADirectoryThatCannotBeReadAtTheStart(t *testing.T) {
 				t.Errorf("a producer to what lies there is told %v", code)
 			}
 			f.saysOffline("/two")
-			eventually(t, "nobody leads what lies there", func() bool {
+			testwait.Until(t, "nobody leads what lies there", func() bool {
 				return f.Image().Topics.ByName("t").Partition(bad).Leader == kafka.NoBroker
 			})
 			f.create("later", 2, nil)
@@ -124,7 +125,7 @@ func TestADirectoryThatCannotBeReadAtTheStart(t *testing.T) {
 // leads waits until the node leads a partition.
 func (f *fixture) leads(topic string, partition int32) {
 	f.t.Helper()
-	eventually(f.t, "the node leads "+topic, func() bool {
+	testwait.Until(f.t, "the node leads "+topic, func() bool {
 		t := f.Image().Topics.ByName(topic)
 		if t == nil || t.Partition(partition).Leader != 1 {
 			return false
@@ -139,7 +140,7 @@ func (f *fixture) leads(topic string, partition int32) {
 }
 
 // watched makes a fixture of a node that was started.
-func watched(t *testing.T, n *Node, log *lines) *fixture {
+func watched(t *testing.T, n *Node, log *testwait.Log) *fixture {
 	t.Helper()
 	f := &fixture{Node: n, t: t, log: log}
 	t.Cleanup(func() {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
@@ -62,11 +63,13 @@ func (f *fixture) produceBatch(topic string, partition int32, transactionalID *s
 		f.t.Fatal(err)
 	}
 	req := kmsg.NewPtrProduceRequest()
-	req.Acks, req.TimeoutMillis, req.TransactionID = -1, 10_000, transactionalID
+	req.Acks = -1
+	req.TimeoutMillis = limitMillis
+	req.TransactionID = transactionalID
 	p := kmsg.NewProduceRequestTopicPartition()
 	p.Partition, p.Records = partition, built
 	req.Topics = []kmsg.ProduceRequestTopic{{Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{p}}}
-	resp, err := req.RequestWith(f.context(), f.byName())
+	resp, err := req.RequestWith(testwait.Context(f.t), f.byName())
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -84,7 +87,7 @@ func (f *fixture) fetchOnce(topic string, partition int32) kafka.ErrorCode {
 	p := kmsg.NewFetchRequestTopicPartition()
 	p.Partition, p.PartitionMaxBytes, p.CurrentLeaderEpoch = partition, 1<<20, -1
 	req.Topics = []kmsg.FetchRequestTopic{{Topic: topic, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
-	resp, err := req.RequestWith(f.context(), f.byName())
+	resp, err := req.RequestWith(testwait.Context(f.t), f.byName())
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -148,7 +151,7 @@ func TestALogDirectoryThatFails(t *testing.T) {
 				}
 			}
 			f.saysOffline("/two")
-			eventually(t, "the controller has taken the leaders of the directory", func() bool {
+			testwait.Until(t, "the controller has taken the leaders of the directory", func() bool {
 				return f.Image().Topics.ByName("t").Partition(bad).Leader == kafka.NoBroker
 			})
 			f.create("later", 2, nil) // in the directory that works
@@ -171,23 +174,20 @@ func TestALogDirectoryThatFails(t *testing.T) {
 // that has failed.
 func (f *fixture) saysOffline(dir string) {
 	f.t.Helper()
-	if n := strings.Count(f.log.String(), "level=ERROR"); n != 1 || strings.Count(f.log.String(), "a log directory has failed and is offline") != 1 {
-		f.t.Errorf("%d errors are logged:\n%s", n, f.log)
-	}
-	_, page := f.get("/metrics")
-	for _, want := range []string{
+	f.awaitLines(
 		"kafka_log_logmanager_offlinelogdirectorycount 1\n",
 		fmt.Sprintf("kafka_log_logmanager_logdirectoryoffline{logDirectory=%q} 1\n", dir),
 		fmt.Sprintf("kafka_log_logmanager_logdirectoryoffline{logDirectory=%q} 0\n", "/one"),
-	} {
-		if !strings.Contains(page, want) {
-			f.t.Errorf("the metrics lack %q", want)
-		}
+	)
+	const offline = "a log directory has failed and is offline"
+	log := f.log.Await(f.t, offline)
+	if n := strings.Count(log, "level=ERROR"); n != 1 || strings.Count(log, offline) != 1 {
+		f.t.Errorf("%d errors are logged:\n%s", n, log)
 	}
 	c, done := f.client()
 	defer done()
 	// The client would merge what its shards say, and drop the codes.
-	shard := c.RequestSharded(f.context(), kmsg.NewPtrDescribeLogDirsRequest())[0]
+	shard := c.RequestSharded(testwait.Context(f.t), kmsg.NewPtrDescribeLogDirsRequest())[0]
 	if shard.Err != nil {
 		f.t.Fatal(shard.Err)
 	}
@@ -228,7 +228,7 @@ func TestTheDirectoryOfTheMetadataLogThatFails(t *testing.T) {
 			}
 			select {
 			case <-f.Failed():
-			case <-time.After(patience): // an idle record meets the error of the metadata log
+			case <-time.After(testwait.Limit): // an idle record meets the error of the metadata log
 				t.Fatalf("the node goes on\n%s", f.log)
 			}
 			if why := f.Failure().Error(); !strings.Contains(why, "/one") || !strings.Contains(why, "input/output error") {

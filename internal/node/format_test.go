@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/node/datadirs"
 )
 
@@ -54,14 +55,15 @@ func TestAWipedInitialControllerGetsANewIdentity(t *testing.T) {
 	if got := late.dirs.Metadata().ID(); got != voter.Directory {
 		t.Fatalf("a controller that starts late has directory id %v, not that of its voter, %v", got, voter.Directory)
 	}
-	eventually(t, "controller 3 is registered", func() bool {
+	testwait.Until(t, "controller 3 is registered", func() bool {
 		_, ok := nodes[1].controller.image.Load().Cluster.Controllers.Get(3)
 		return ok
 	})
 	late.stop()
 	p.dirs[3] = t.TempDir()
 	wiped := p.start(3)[3]
-	if wiped.dirs.Metadata().ID() == voter.Directory || !strings.Contains(wiped.log.String(), "joins as an observer") {
-		t.Error("the wiped controller took its old directory id, or did not warn")
+	if wiped.dirs.Metadata().ID() == voter.Directory {
+		t.Error("the wiped controller took its old directory id")
 	}
+	wiped.log.Await(t, "joins as an observer")
 }

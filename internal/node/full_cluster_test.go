@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
@@ -37,13 +38,13 @@ func TestFullDisksDoNotBlockAReplicatedPartition(t *testing.T) {
 	}
 	f := nodes[2]
 	c, _ := f.client(kgo.DefaultProduceTopic("t"), kgo.MetadataMinAge(10*time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 10 * time.Millisecond }))
-	if _, err := kadm.NewClient(c).CreateTopic(f.context(), 1, 3, nil, "t"); err != nil {
+	if _, err := kadm.NewClient(c).CreateTopic(testwait.Context(t), 1, 3, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
 	produced := 0
 	produce := func() {
 		t.Helper()
-		if err := c.ProduceSync(f.context(), kgo.StringRecord(fmt.Sprint(produced))).FirstErr(); err != nil {
+		if err := c.ProduceSync(testwait.Context(t), kgo.StringRecord(fmt.Sprint(produced))).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
 		produced++
@@ -59,7 +60,7 @@ func TestFullDisksDoNotBlockAReplicatedPartition(t *testing.T) {
 			return vfs.Fault{}
 		})
 		produce()
-		eventually(t, "the replica has left the ISR", func() bool { return !slices.Contains(partition().ISR, full) })
+		testwait.Until(t, "the replica has left the ISR", func() bool { return !slices.Contains(partition().ISR, full) })
 	}
 	if got := partition().Leader; got != replicas[1] {
 		t.Errorf("broker %d leads, want %d", got, replicas[1])
@@ -67,7 +68,7 @@ func TestFullDisksDoNotBlockAReplicatedPartition(t *testing.T) {
 	for _, disk := range disks {
 		disk.Inject(nil)
 	}
-	eventually(t, "all replicas are in sync again", func() bool { return len(partition().ISR) == 3 })
+	testwait.Until(t, "all replicas are in sync again", func() bool { return len(partition().ISR) == 3 })
 	produce()
 	f.consume("t", produced)
 }

@@ -3,12 +3,14 @@ package node
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/broker/coordinator/group"
 	"barnabas/internal/broker/coordinator/lag"
 	"barnabas/internal/broker/coordinator/machine"
@@ -35,7 +37,7 @@ func (n *fixture) why(group string) (report watch.GroupReport, status int) {
 // onGroups runs an operation on the only coordinator until it takes it.
 func (n *fixture) onGroups(op func(core *group.Core, now time.Time) machine.Decision) {
 	n.t.Helper()
-	eventually(n.t, "the coordinator takes an operation", func() bool {
+	testwait.Until(n.t, "the coordinator takes an operation", func() bool {
 		answer := make(chan bool, 1)
 		n.broker.groups.Do(0, func(core *group.Core, now time.Time) machine.Decision {
 			answer <- true
@@ -52,15 +54,19 @@ func (n *fixture) joinAndCommit(id, topic string, offset int64) {
 	defer done()
 	find := kmsg.NewPtrFindCoordinatorRequest()
 	find.CoordinatorKey, find.CoordinatorKeys = id, []string{id}
-	if _, err := find.RequestWith(n.context(), cl); err != nil {
+	if _, err := find.RequestWith(testwait.Context(n.t), cl); err != nil {
 		n.t.Fatal(err)
 	}
 	// The coordinator is loaded before the image with its topic is published, and the reports read that image.
-	eventually(n.t, "the broker knows the offsets topic", func() bool { return n.broker.offsetsPartitions() > 0 })
+	testwait.Until(n.t, "the broker knows the offsets topic", func() bool { return n.broker.offsetsPartitions() > 0 })
 	joined := make(chan *kmsg.JoinGroupResponse, 1)
 	n.onGroups(func(core *group.Core, now time.Time) machine.Decision {
 		req := kmsg.NewPtrJoinGroupRequest()
-		req.Version, req.Group, req.SessionTimeoutMillis, req.RebalanceTimeoutMillis, req.ProtocolType = 3, id, 30000, 30000, "consumer"
+		req.Version = 3
+		req.Group = id
+		req.SessionTimeoutMillis = limitMillis
+		req.RebalanceTimeoutMillis = limitMillis
+		req.ProtocolType = "consumer"
 		req.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: "range"}}
 		return core.Join(now, group.Client{ID: "reader", Host: "/127.0.0.1"}, req, func(r *kmsg.JoinGroupResponse) { joined <- r })
 	})
@@ -103,7 +109,9 @@ func TestAGroupThatDoesNotMoveIsStuck(t *testing.T) {
 	n.joinAndCommit("g", "a", 4)
 	begin := time.Now()
 	n.broker.watcher.ObserveGroups(begin)
-	n.broker.watcher.ObserveGroups(begin.Add(lag.StuckAfter + time.Second))
+	// A round of the watcher replaces what it has seen at the test's time, so each check observes again.
+	observe := func() { n.broker.watcher.ObserveGroups(begin.Add(lag.StuckAfter + time.Second)) }
+	observe()
 	report, status := n.why("g")
 	if status != http.StatusOK || report.State != "Stable" || report.Members != 1 || len(report.Rebalances) == 0 {
 		t.Fatalf("status %d, %+v", status, report)
@@ -111,20 +119,29 @@ func TestAGroupThatDoesNotMoveIsStuck(t *testing.T) {
 	if r := report.Rebalances[0]; r.Cause != "member-joined" || r.Client != "reader" || r.Outcome != "stable" {
 		t.Errorf("the last rebalance is %+v", r)
 	}
-	at := slices.IndexFunc(report.Partitions, func(p watch.PartitionReport) bool { return p.Topic == "a" && p.Partition == 0 })
-	if at < 0 || report.Partitions[at].Committed != 4 || report.Partitions[at].Lag != 6 || !report.Partitions[at].Stuck {
-		t.Errorf("partitions %+v", report.Partitions)
-	}
-	if _, page := n.get("/groups/stuck"); !strings.Contains(strings.Join(strings.Fields(page), ""), `[{"group":"g","topic":"a","partition":0,"committed":4,`) {
-		t.Errorf("the stuck partitions are %s", page)
-	}
-	families := n.scrape()
-	n.broker.watcher.RecordLag(begin.Add(2*lag.StuckAfter), nil, nil, 6)
-	if report, _ := n.why("g"); len(report.Partitions) > 0 || !report.Unwatched {
-		t.Errorf("a group for which there is no room: %+v", report)
-	}
+	testwait.NoError(t, "the stuck partition", func() error {
+		observe()
+		report, _ := n.why("g")
+		at := slices.IndexFunc(report.Partitions, func(p watch.PartitionReport) bool { return p.Topic == "a" && p.Partition == 0 })
+		if at < 0 || report.Partitions[at].Committed != 4 || report.Partitions[at].Lag != 6 || !report.Partitions[at].Stuck {
+			return fmt.Errorf("partitions %+v", report.Partitions)
+		}
+		return nil
+	})
+	testwait.Contains(t, func() string {
+		observe()
+		_, page := n.get("/groups/stuck")
+		return strings.Join(strings.Fields(page), "")
+	}, `[{"group":"g","topic":"a","partition":0,"committed":4,`)
+	families := n.awaitObserved(observe, metrics.GroupStuck, 1, "group", "g")
 	wantValue(t, families, metrics.GroupLag, 6, "group", "g")
-	wantValue(t, families, metrics.GroupStuck, 1, "group", "g")
+	testwait.NoError(t, "a group for which there is no room", func() error {
+		n.broker.watcher.RecordLag(begin.Add(2*lag.StuckAfter), nil, nil, 6)
+		if report, _ := n.why("g"); len(report.Partitions) > 0 || !report.Unwatched {
+			return fmt.Errorf("the report is %+v", report)
+		}
+		return nil
+	})
 }
 
 // TestAGroupThatHasReadEveryRecordIsNotStuck: a member commits the offset after the last record of
@@ -137,7 +154,7 @@ func TestAGroupThatHasReadEveryRecordIsNotStuck(t *testing.T) {
 	producer, done := n.client(kgo.TransactionalID("p"), kgo.DefaultProduceTopic("a"))
 	defer done()
 	for _, end := range []kgo.TransactionEndTry{kgo.TryCommit, kgo.TryAbort} {
-		err := errors.Join(producer.BeginTransaction(), producer.ProduceSync(n.context(), kgo.StringRecord("v")).FirstErr(), producer.EndTransaction(n.context(), end))
+		err := errors.Join(producer.BeginTransaction(), producer.ProduceSync(testwait.Context(t), kgo.StringRecord("v")).FirstErr(), producer.EndTransaction(testwait.Context(t), end))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -146,7 +163,7 @@ func TestAGroupThatHasReadEveryRecordIsNotStuck(t *testing.T) {
 	now := time.Now()
 	observe := func(what string, holds func(watch.PartitionReport) bool) {
 		t.Helper()
-		eventually(t, what, func() bool {
+		testwait.Until(t, what, func() bool {
 			now = now.Add(lag.StuckAfter)
 			n.broker.watcher.ObserveGroups(now)
 			report, _ := n.why("g")
@@ -158,8 +175,7 @@ func TestAGroupThatHasReadEveryRecordIsNotStuck(t *testing.T) {
 			return p.Lag == 3 && p.NoRecords && !p.Stuck && p.BehindSeconds == 0
 		})
 	}
-	families := n.scrape()
-	wantValue(t, families, metrics.GroupLag, 3, "group", "g")
+	families := n.awaitObserved(func() { n.broker.watcher.ObserveGroups(now) }, metrics.GroupLag, 3, "group", "g")
 	wantValue(t, families, metrics.GroupLagTime, 0, "group", "g")
 	wantValue(t, families, metrics.GroupStuck, 0, "group", "g")
 

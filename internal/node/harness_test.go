@@ -1,8 +1,6 @@
 package node
 
 import (
-	"bytes"
-	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -10,12 +8,14 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"barnabas/internal/base/testrun"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/config"
 	"barnabas/internal/node/adminhttp"
@@ -30,50 +30,36 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// patience is how long a test waits for something that has to come.
-const patience = 30 * time.Second
+// limitMillis is the timeout of a request that a test does not expect to reach.
+const limitMillis = int32(testwait.Limit / time.Millisecond)
+
+// autoCreate is the setting of a test that needs automatic topic creation, or shows that it does not happen.
+const autoCreate = "auto.create.topics.enable=true"
 
 // fixture is a running node with its log.
 type fixture struct {
 	*Node
 	t   *testing.T
-	log *lines
+	log *testwait.Log
 	// mayFail allows stop to tell of an error: the test has broken the disk.
 	mayFail bool
 }
 
-// lines is a log that is written by many.
-type lines struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (l *lines) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.Write(p)
-}
-
-func (l *lines) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.String()
-}
-
 // options are those of a node with its data in dir and free ports.
-func options(t *testing.T, dir string, overrides ...string) (Options, *lines) {
+func options(t *testing.T, dir string, overrides ...string) (Options, *testwait.Log) {
 	t.Helper()
-	o := append([]string{"log.dirs=" + dir, "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0", "barnabas.admin.listener=127.0.0.1:0"}, overrides...)
+	o := slices.Concat(testrun.NodeSettings(),
+		[]string{"log.dirs=" + dir, "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0", "barnabas.admin.listener=127.0.0.1:0"}, overrides)
 	c, _, err := config.Load(config.Options{Environ: []string{"HOME=" + dir}, Overrides: o})
 	if err != nil {
 		t.Fatal(err)
 	}
-	log := &lines{}
+	log := &testwait.Log{}
 	return Options{Config: c, AutoFormat: true, Log: slog.New(slog.NewTextHandler(log, nil)), Level: new(slog.LevelVar)}, log
 }
 
 // launch starts a node and does not wait.
-func launch(t *testing.T, o Options, log *lines) *fixture {
+func launch(t *testing.T, o Options, log *testwait.Log) *fixture {
 	t.Helper()
 	n, err := Start(o)
 	if err != nil {
@@ -104,7 +90,7 @@ func (f *fixture) awaitServing() {
 	case <-f.Serving():
 	case <-f.Failed():
 		f.t.Fatal(f.Failure())
-	case <-time.After(patience):
+	case <-time.After(testwait.Limit):
 		f.t.Fatal("not serving")
 	}
 }
@@ -112,9 +98,7 @@ func (f *fixture) awaitServing() {
 // stop stops the node cleanly; it may be called again.
 func (f *fixture) stop() {
 	f.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	if err := f.Stop(ctx); err != nil && !f.mayFail {
+	if err := f.Stop(testwait.Context(f.t)); err != nil && !f.mayFail {
 		f.t.Error(err)
 	}
 }
@@ -142,17 +126,11 @@ func (f *fixture) client(more ...kgo.Opt) (c *kgo.Client, closeClient func()) {
 	return c, c.Close
 }
 
-func (f *fixture) context() context.Context {
-	ctx, cancel := context.WithTimeout(f.t.Context(), patience)
-	f.t.Cleanup(cancel)
-	return ctx
-}
-
 func (f *fixture) create(topic string, partitions int32, configs map[string]*string) {
 	f.t.Helper()
 	c, done := f.client()
 	defer done()
-	if _, err := kadm.NewClient(c).CreateTopic(f.context(), partitions, 1, configs, topic); err != nil {
+	if _, err := kadm.NewClient(c).CreateTopic(testwait.Context(f.t), partitions, 1, configs, topic); err != nil {
 		f.t.Fatal(err)
 	}
 }
@@ -167,7 +145,7 @@ func (f *fixture) produce(topic string, first, n int) {
 	for i := range n {
 		records = append(records, kgo.StringRecord(fmt.Sprint(first+i)))
 	}
-	if err := c.ProduceSync(f.context(), records...).FirstErr(); err != nil {
+	if err := c.ProduceSync(testwait.Context(f.t), records...).FirstErr(); err != nil {
 		f.t.Fatal(err)
 	}
 }
@@ -180,7 +158,7 @@ func (f *fixture) consume(topic string, n int) {
 	defer done()
 	seen := map[string]int{}
 	for got := 0; got < n; {
-		fetches := c.PollFetches(f.context())
+		fetches := c.PollFetches(testwait.Context(f.t))
 		if err := fetches.Err(); err != nil {
 			f.t.Fatal(err)
 		}
@@ -196,7 +174,7 @@ func (f *fixture) consume(topic string, n int) {
 // get reads a page of the admin listener.
 func (f *fixture) get(path string) (status int, body string) {
 	f.t.Helper()
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: patience}
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: testwait.Limit}
 	resp, err := client.Get("http://" + f.AdminAddress().String() + path)
 	if err != nil {
 		f.t.Fatal(err)
@@ -216,17 +194,6 @@ func (f *fixture) ready() (status int, r adminhttp.Readiness) {
 		f.t.Fatal(err)
 	}
 	return status, r
-}
-
-// eventually waits until cond holds.
-func eventually(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !cond(); {
-		if time.Now().After(deadline) {
-			t.Fatalf("not after %v: %s", patience, what)
-		}
-		time.Sleep(time.Millisecond)
-	}
 }
 
 // hold keeps a node from opening the log of a partition until release is called. Defer

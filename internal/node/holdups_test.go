@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/broker/coordinator/holdup"
 	"barnabas/internal/node/metrics"
 	"barnabas/internal/protocol/kafka"
@@ -17,7 +18,7 @@ import (
 func (p *producer) write(topic string) {
 	p.f.t.Helper()
 	o := record.BatchOptions{Transactional: true, Producer: &record.Producer{ID: kafka.ProducerID(p.pid), Epoch: kafka.ProducerEpoch(p.epoch)}}
-	eventually(p.f.t, "a record in the transaction", func() bool { return p.f.produceBatch(topic, 0, &p.id, o) == kafka.ErrNone })
+	testwait.Until(p.f.t, "a record in the transaction", func() bool { return p.f.produceBatch(topic, 0, &p.id, o) == kafka.ErrNone })
 }
 
 // TestTransactionsThatHoldConsumersUpAreTold: one line for each, with whose it is and the
@@ -39,27 +40,28 @@ func TestTransactionsThatHoldConsumersUpAreTold(t *testing.T) {
 		t.Error("told of at once")
 	}
 	f.broker.watcher.ObserveTransactions(began.Add(holdup.Patience + time.Second))
-	f.broker.watcher.ObserveTransactions(began.Add(2 * holdup.Patience))
+	observe := func() { f.broker.watcher.ObserveTransactions(began.Add(2 * holdup.Patience)) }
+	observe()
 	known := fmt.Sprintf("barnabas transactions --bootstrap-server %s forceTerminateTransaction --transactionalId 'my id'", f.address())
 	hanging := fmt.Sprintf("barnabas transactions --bootstrap-server %s abort --topic hanging --partition 0 --start-offset 0", f.address())
 	for _, want := range []string{
 		fmt.Sprintf(`topic=known partition=0 offset=0 producerId=%d producerEpoch=0`, p.pid), fmt.Sprintf("command=%q", known),
 		fmt.Sprintf(`topic=hanging partition=0 offset=0 producerId=%d producerEpoch=0`, p.pid), fmt.Sprintf("command=%q", hanging),
 	} {
-		if n := strings.Count(f.log.String(), want); n != 1 {
+		if n := strings.Count(f.log.Await(t, want), want); n != 1 {
 			t.Errorf("the log has %d times %s", n, want)
 		}
 	}
 	for topic, command := range map[string]string{"known": known, "hanging": hanging} {
-		if _, body := f.get("/topics/why?topic=" + topic); !strings.Contains(body, command) {
-			t.Errorf("/topics/why does not tell %s:\n%s", command, body)
-		}
+		testwait.Contains(t, func() string {
+			observe()
+			_, body := f.get("/topics/why?topic=" + topic)
+			return body
+		}, command)
 	}
-	families := f.scrape()
-	wantValue(t, families, metrics.HeldUpPartitions, 2, "older_than", "1m")
+	families := f.awaitObserved(observe, metrics.HeldUpPartitions, 2, "older_than", "1m")
 	wantValue(t, families, metrics.HeldUpPartitions, 0, "older_than", "15m")
 	wantValue(t, families, metrics.TransactionsOpen, 1, "older_than", "0s")
 	wantValue(t, families, metrics.LateTransactions, 0)
-	f.broker.watcher.ObserveTransactions(began.Add(time.Hour))
-	wantValue(t, f.scrape(), metrics.LateTransactions, 2)
+	f.awaitObserved(func() { f.broker.watcher.ObserveTransactions(began.Add(time.Hour)) }, metrics.LateTransactions, 2)
 }

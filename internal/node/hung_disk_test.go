@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/node/metrics"
@@ -84,7 +85,7 @@ func (z *freezer) newFS() vfs.FS {
 func (f *fixture) createOn(topic string, replicas ...int32) {
 	f.t.Helper()
 	req := kmsg.NewPtrCreateTopicsRequest()
-	req.TimeoutMillis = int32(patience.Milliseconds())
+	req.TimeoutMillis = limitMillis
 	req.Topics = []kmsg.CreateTopicsRequestTopic{{
 		Topic: topic, NumPartitions: -1, ReplicationFactor: -1,
 		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}},
@@ -96,11 +97,11 @@ func (f *fixture) createOn(topic string, replicas ...int32) {
 
 func (f *fixture) awaitHung(dir string) {
 	f.t.Helper()
-	eventually(f.t, "the node reports the directory", func() bool {
+	testwait.Until(f.t, "the node reports the directory", func() bool {
 		status, r := f.ready()
 		return status == http.StatusServiceUnavailable && r.State == "hung" && slices.Equal(r.HungDirectories, []string{dir})
 	})
-	wantValue(f.t, f.scrape(), metrics.DirectoryHung, 1, "logDirectory", dir)
+	f.awaitValue(metrics.DirectoryHung, 1, "logDirectory", dir)
 }
 
 // The active controller is the hardest case: its broker has to find the next one without the metadata log.
@@ -120,7 +121,7 @@ func TestActiveControllerWithAHungDiskGivesUpWhatOthersCanLeadAndReturns(t *test
 		n.awaitServing()
 	}
 	id := kafka.NoBroker
-	eventually(t, "there is an active controller", func() bool {
+	testwait.Until(t, "there is an active controller", func() bool {
 		id = nodes[1].ActiveController()
 		return id != kafka.NoBroker
 	})
@@ -133,31 +134,31 @@ func TestActiveControllerWithAHungDiskGivesUpWhatOthersCanLeadAndReturns(t *test
 	sick.produce("sole", 0, 1)
 	partition := func(topic string) *image.Partition { return peer.Image().Topics.ByName(topic).Partition(0) }
 	// This producer would wait for the hung write for ever, unless its connection is closed.
-	producer, _ := peer.client(kgo.RequestTimeoutOverhead(2*patience), kgo.ProduceRequestTimeout(2*patience))
-	if err := producer.ProduceSync(peer.context(), &kgo.Record{Topic: "shared"}).FirstErr(); err != nil {
+	producer, _ := peer.client(kgo.RequestTimeoutOverhead(2*testwait.Limit), kgo.ProduceRequestTimeout(2*testwait.Limit))
+	if err := producer.ProduceSync(testwait.Context(t), &kgo.Record{Topic: "shared"}).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
 
 	thaw := disks.freeze(p.dirs[int(id)])
 	defer thaw()
-	if err := producer.ProduceSync(peer.context(), &kgo.Record{Topic: "shared"}).FirstErr(); err != nil {
+	if err := producer.ProduceSync(testwait.Context(t), &kgo.Record{Topic: "shared"}).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
 	sick.awaitHung(p.dirs[int(id)])
-	eventually(t, "the broker stands aside", sick.broker.stall.aside.Load)
+	testwait.Until(t, "the broker stands aside", sick.broker.stall.aside.Load)
 	if shared, sole := partition("shared"), partition("sole"); slices.Contains(shared.ISR, id) || sole.Leader != id {
 		t.Errorf("the shared partition has the ISR %v, and the sole one the leader %d", shared.ISR, sole.Leader)
 	}
 	stale, _ := sick.client()
 	for topic, want := range map[string]kafka.ErrorCode{"shared": kafka.ErrNotLeaderOrFollower, "sole": kafka.ErrNone} {
-		if code, err := listLatest(sick.context(), stale.SeedBrokers()[0], topic); err != nil || code != want {
+		if code, err := listLatest(testwait.Context(t), stale.SeedBrokers()[0], topic); err != nil || code != want {
 			t.Errorf("ListOffsets of %s: %v, %v; want %v", topic, code, err, want)
 		}
 	}
 	sick.wantsClientsElsewhere(stale.SeedBrokers()[0], p.dirs[int(id)], peer.config.Node.ID)
 
 	thaw()
-	eventually(t, "the node is ready and in sync", func() bool {
+	testwait.Until(t, "the node is ready and in sync", func() bool {
 		status, _ := sick.ready()
 		return status == http.StatusOK && slices.Contains(partition("shared").ISR, id) && !sick.broker.stall.aside.Load()
 	})
@@ -173,21 +174,21 @@ func (f *fixture) wantsClientsElsewhere(broker kmsg.Requestor, dir string, succe
 		brokers int
 	}{"shared": {leader: successor, brokers: 2}, "sole": {leader: f.config.Node.ID, brokers: 3}} {
 		request := kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &topic}}}
-		metadata, err := request.RequestWith(f.context(), broker)
+		metadata, err := request.RequestWith(testwait.Context(f.t), broker)
 		if err != nil || len(metadata.Brokers) != want.brokers || metadata.ControllerID == int32(f.config.Node.ID) ||
 			metadata.Topics[0].Partitions[0].Leader != int32(want.leader) {
 			f.t.Errorf("Metadata of %s: %+v, %v", topic, metadata, err)
 		}
 	}
-	found, err := (&kmsg.FindCoordinatorRequest{CoordinatorKeys: []string{"g"}}).RequestWith(f.context(), broker)
+	found, err := (&kmsg.FindCoordinatorRequest{CoordinatorKeys: []string{"g"}}).RequestWith(testwait.Context(f.t), broker)
 	if err != nil || len(found.Coordinators) != 1 || found.Coordinators[0].NodeID != int32(successor) {
 		f.t.Errorf("FindCoordinator: %+v, %v", found, err)
 	}
-	heartbeat, err := (&kmsg.HeartbeatRequest{Group: "g", MemberID: "m"}).RequestWith(f.context(), broker)
+	heartbeat, err := (&kmsg.HeartbeatRequest{Group: "g", MemberID: "m"}).RequestWith(testwait.Context(f.t), broker)
 	if err != nil || kafka.ErrorCode(heartbeat.ErrorCode) != kafka.ErrNotCoordinator {
 		f.t.Errorf("Heartbeat: %+v, %v", heartbeat, err)
 	}
-	dirs, err := kmsg.NewPtrDescribeLogDirsRequest().RequestWith(f.context(), broker)
+	dirs, err := kmsg.NewPtrDescribeLogDirsRequest().RequestWith(testwait.Context(f.t), broker)
 	if err != nil || len(dirs.Dirs) != 1 || dirs.Dirs[0].Dir != dir || kafka.ErrorCode(dirs.Dirs[0].ErrorCode) != kafka.ErrRequestTimedOut {
 		f.t.Errorf("DescribeLogDirs: %+v, %v", dirs, err)
 	}
@@ -223,7 +224,7 @@ func TestSingleNodeReportsAHungDirectoryAndServesTheOther(t *testing.T) {
 			thaw := disks.freeze(bad)
 			defer thaw()
 			produced := make(chan error, 1)
-			producer.Produce(f.context(), &kgo.Record{Topic: "t", Partition: stuck}, func(_ *kgo.Record, err error) { produced <- err })
+			producer.Produce(testwait.Context(t), &kgo.Record{Topic: "t", Partition: stuck}, func(_ *kgo.Record, err error) { produced <- err })
 			f.awaitHung(bad)
 			if reported := f.broker.stall.reported.Load(); reported && !failover {
 				t.Error("the heartbeats report the hang")
@@ -258,7 +259,7 @@ func TestMetricsDoNotWaitForAHungAppend(t *testing.T) {
 	thaw := disks.freeze(dir)
 	defer thaw()
 	produced := make(chan error, 1)
-	c.Produce(f.context(), &kgo.Record{Topic: "t"}, func(_ *kgo.Record, err error) { produced <- err })
+	c.Produce(testwait.Context(t), &kgo.Record{Topic: "t"}, func(_ *kgo.Record, err error) { produced <- err })
 	f.awaitHung(dir)
 	thaw()
 	if err := <-produced; err != nil {

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"net"
-	"strings"
 	"sync"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/protocol/peer"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -60,20 +60,18 @@ func TestARunningBrokerThatFallsBehindCatchesUpFromASnapshot(t *testing.T) {
 	behind.produce("recreated", 100, 10)
 
 	network.setDown(true)
-	if resp, err := first.adminClient().DeleteTopics(first.context(), "deleted", "recreated"); err != nil || resp.Error() != nil {
+	if resp, err := first.adminClient().DeleteTopics(testwait.Context(t), "deleted", "recreated"); err != nil || resp.Error() != nil {
 		t.Fatalf("%+v, %v", resp, err)
 	}
 	first.create("recreated", 2, map[string]*string{"retention.ms": kadm.StringPtr("86400000")})
 	first.create("new", 2, nil)
 	changed := first.Image().Position.Offset
-	eventually(t, "the leader has dropped the changes from its log", func() bool { return first.quorum.Status().LogStart > changed })
+	testwait.Until(t, "the leader has dropped the changes from its log", func() bool { return first.quorum.Status().LogStart > changed })
 	logged := len(log.String())
 	network.setDown(false)
 
-	eventually(t, "the broker has caught up", func() bool { return behind.Image().Position.Offset >= changed })
-	if !strings.Contains(log.String()[logged:], "installed a metadata snapshot") {
-		t.Error("the broker has not fetched a snapshot")
-	}
+	testwait.Until(t, "the broker has caught up", func() bool { return behind.Image().Position.Offset >= changed })
+	testwait.Contains(t, func() string { return log.String()[logged:] }, "installed a metadata snapshot")
 	for number := range int32(2) {
 		if behind.broker.replicas.Partition("deleted", number) != nil {
 			t.Errorf("the broker still hosts deleted-%d", number)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -17,7 +18,7 @@ func TestAlterReplicaLogDirsMovesAReplica(t *testing.T) {
 	}
 	req := kmsg.NewPtrAlterReplicaLogDirsRequest()
 	req.Dirs = []kmsg.AlterReplicaLogDirsRequestDir{{Dir: "/two", Topics: []kmsg.AlterReplicaLogDirsRequestDirTopic{{Topic: "t", Partitions: []int32{99, partition}}}}}
-	answer, err := f.byName().Broker(int(f.config.Node.ID)).Request(f.context(), req)
+	answer, err := f.byName().Broker(int(f.config.Node.ID)).Request(testwait.Context(t), req)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -25,7 +26,7 @@ func TestAlterReplicaLogDirsMovesAReplica(t *testing.T) {
 	if len(results) != 2 || results[0].ErrorCode != 0 || kafka.ErrorCode(results[1].ErrorCode) != kafka.ErrUnknownTopicOrPartition {
 		t.Fatalf("results: %+v", results)
 	}
-	eventually(t, "the replica has moved", func() bool {
+	testwait.Until(t, "the replica has moved", func() bool {
 		assigned, _ := f.Image().Topics.ByName("t").Partition(partition).Directory(f.config.Node.ID)
 		return f.broker.replicas.DirOf(kafka.TopicPartition{Topic: "t", Partition: partition}) == 1 && assigned == f.broker.replicas.Dirs()[1].ID()
 	})

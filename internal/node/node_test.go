@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/broker/coordinator/lag"
 	"barnabas/internal/node/adminhttp"
 	"barnabas/internal/node/metrics"
@@ -54,7 +56,7 @@ func TestRecordsSurviveACleanStop(t *testing.T) {
 	}
 	n.produce("a", 500, 100)
 	n.consume("a", 600)
-	eventually(t, "ready", func() bool { _, r := n.ready(); return r.Ready })
+	testwait.Until(t, "ready", func() bool { _, r := n.ready(); return r.Ready })
 	if _, r := n.ready(); r.Recovery.Logs != (adminhttp.Progress{Done: 3, Total: 3}) || r.Recovery.Bytes.Total != 0 {
 		t.Errorf("after a clean stop: %+v", r)
 	}
@@ -71,7 +73,7 @@ func TestAcknowledgedRecordsSurviveAKill(t *testing.T) {
 	n = start(t, crashed)
 	n.produce("a", 500, 10)
 	n.consume("a", 510)
-	eventually(t, "ready", func() bool { _, r := n.ready(); return r.Ready })
+	testwait.Until(t, "ready", func() bool { _, r := n.ready(); return r.Ready })
 	if _, r := n.ready(); r.Recovery.Bytes.Done == 0 || r.Recovery.Bytes.Done != r.Recovery.Bytes.Total {
 		t.Errorf("after a kill: %+v", r)
 	}
@@ -96,7 +98,7 @@ func TestReadinessTellsARecovery(t *testing.T) {
 	n = launch(t, o, log)
 	n.awaitServing()
 	n.consume("a", 100)
-	eventually(t, "two of three logs are open", func() bool { _, r := n.ready(); return r.Recovery.Logs.Done == 2 })
+	testwait.Until(t, "two of three logs are open", func() bool { _, r := n.ready(); return r.Recovery.Logs.Done == 2 })
 	status, r := n.ready()
 	if status != 503 || r.Ready || r.State != "recovering" || r.Recovery.Logs.Total != 3 || r.Recovery.Bytes.Done == 0 {
 		t.Errorf("while a log is held back: %d %+v", status, r)
@@ -104,13 +106,12 @@ func TestReadinessTellsARecovery(t *testing.T) {
 	if status, _ := n.get("/livez"); status != 200 {
 		t.Errorf("not alive: %d", status)
 	}
-	families := n.scrape()
-	wantValue(t, families, metrics.RecoveryLogsLeft, 1)
-	wantValue(t, families, metrics.Ready, 0)
+	n.awaitValue(metrics.RecoveryLogsLeft, 1)
+	n.awaitValue(metrics.Ready, 0)
 	release()
-	eventually(t, "ready", func() bool { status, r := n.ready(); return status == 200 && r.Ready && r.State == "serving" })
+	testwait.Until(t, "ready", func() bool { status, r := n.ready(); return status == 200 && r.Ready && r.State == "serving" })
 	n.consume("held", 50)
-	wantValue(t, n.scrape(), metrics.RecoveryLogsLeft, 0)
+	n.awaitValue(metrics.RecoveryLogsLeft, 0)
 }
 
 // TestClientsWaitForLogsThatAreAboutToOpen: whoever came before would be sent away, and
@@ -127,7 +128,7 @@ func TestClientsWaitForLogsThatAreAboutToOpen(t *testing.T) {
 	release := hold(&o, "held-0")
 	defer release()
 	n = launch(t, o, log)
-	eventually(t, "there is a member", func() bool { return n.broker.member.Load() != nil })
+	testwait.Until(t, "there is a member", func() bool { return n.broker.member.Load() != nil })
 	<-n.broker.member.Load().Unfenced()
 	release()
 	n.awaitServing()
@@ -177,6 +178,35 @@ func hasLabel(m *dto.Metric, name, value string) bool {
 	return false
 }
 
+// awaitValue waits until a metric has a value.
+func (f *fixture) awaitValue(id metrics.ID, want float64, labels ...string) {
+	f.t.Helper()
+	f.awaitObserved(func() {}, id, want, labels...)
+}
+
+// awaitObserved waits until a metric of the watcher has a value, and returns that page. It calls observe before
+// each scrape, because the watcher's own rounds replace what it has seen at a time that the test has chosen.
+func (f *fixture) awaitObserved(observe func(), id metrics.ID, want float64, labels ...string) (families map[string]*dto.MetricFamily) {
+	f.t.Helper()
+	name := metrics.Table()[id].Name
+	testwait.Equal(f.t, fmt.Sprint(name, labels), want, func() float64 {
+		observe()
+		families = f.scrape()
+		return sum(families[name], labels...)
+	})
+	return families
+}
+
+// awaitLines waits until the metrics page has all the wanted parts.
+func (f *fixture) awaitLines(wanted ...string) {
+	f.t.Helper()
+	testwait.Contains(f.t, func() string {
+		_, page := f.get("/metrics")
+		return page
+	}, wanted...)
+}
+
+// wantValue checks a page that the test has waited for.
 func wantValue(t *testing.T, families map[string]*dto.MetricFamily, id metrics.ID, want float64, labels ...string) {
 	t.Helper()
 	name := metrics.Table()[id].Name
@@ -195,17 +225,21 @@ func TestEveryMetricIsTold(t *testing.T) {
 	n.produce("a", 0, 30)
 	n.consume("a", 30)
 	n.pushTelemetry([16]byte{1, 2, 3})
-	tp := kafka.TopicPartition{Topic: "a"}
-	n.broker.watcher.RecordLag(time.Now(), []lag.Sample{{Key: lag.Key{Group: "g", TopicPartition: tp}}}, map[kafka.TopicPartition]kafka.Offset{tp: 0}, 0)
 	c, done := n.client()
-	if _, err := kadm.NewClient(c).CreateTopic(n.context(), 1, 1, nil, "a"); err == nil {
+	if _, err := kadm.NewClient(c).CreateTopic(testwait.Context(t), 1, 1, nil, "a"); err == nil {
 		t.Error("the topic was made twice")
 	}
 	done()
-	eventually(t, "all answers are counted", func() bool {
-		return sum(n.scrape()["kafka_network_requestmetrics_totaltime_seconds"], "request", "CreateTopics") == 2
+	testwait.Equal(t, "the timed requests", 2, func() float64 {
+		return sum(n.scrape()["kafka_network_requestmetrics_totaltime_seconds"], "request", "CreateTopics")
 	})
-	families := n.scrape()
+	tp := kafka.TopicPartition{Topic: "a"}
+	var families map[string]*dto.MetricFamily
+	testwait.Until(t, "a page with the lag of a group", func() bool { // a round of the watcher replaces the sample
+		n.broker.watcher.RecordLag(time.Now(), []lag.Sample{{Key: lag.Key{Group: "g", TopicPartition: tp}}}, map[kafka.TopicPartition]kafka.Offset{tp: 0}, 0)
+		families = n.scrape()
+		return families[metrics.Table()[metrics.GroupLag].Name] != nil
+	})
 	onlyWithSecurity := []metrics.ID{metrics.Authentications, metrics.AuthenticationFailures, metrics.Reauthentications, metrics.SessionsExpired,
 		metrics.CertificateExpiry, metrics.ACLCount, metrics.AuthorizationDenials, metrics.AuditDropped, metrics.AuditFailing}
 	onlyWithTrouble := []metrics.ID{metrics.DamagedLastOffset, metrics.LostOffsets, metrics.TruncatedCommittedBytes, metrics.StrayBytes, metrics.UnappliedSetting,
@@ -264,11 +298,9 @@ func TestEveryMetricIsTold(t *testing.T) {
 		{metrics.MetadataLag, 0, nil},
 		{metrics.DirectoryReplicas, 3, nil},
 	} {
-		wantValue(t, families, w.id, w.want, w.labels...)
+		n.awaitValue(w.id, w.want, w.labels...)
 	}
-	if n := sum(families["kafka_log_logflushstats_logflush_seconds"]); n < 1 {
-		t.Error("no sync was timed")
-	}
+	testwait.Until(t, "a sync to be timed", func() bool { return sum(n.scrape()["kafka_log_logflushstats_logflush_seconds"]) >= 1 })
 	for _, name := range []string{"go_goroutines", "process_cpu_seconds_total"} {
 		if families[name] == nil {
 			t.Errorf("%s is not told", name)
@@ -307,11 +339,7 @@ func TestATakenAdminPort(t *testing.T) {
 func TestAFailureIsTold(t *testing.T) {
 	n := start(t, t.TempDir())
 	n.fatal(context.DeadlineExceeded)
-	select {
-	case <-n.Failed():
-	case <-time.After(patience):
-		t.Fatal("not failed")
-	}
+	testwait.Receive(t, "the failure", n.Failed())
 	if status, body := n.get("/livez"); status != 500 || !strings.Contains(body, "deadline exceeded") {
 		t.Errorf("livez: %d %s", status, body)
 	}
@@ -349,11 +377,7 @@ func TestStopWhileClientsAreBusy(t *testing.T) {
 		}
 		close(acked)
 	}()
-	select {
-	case <-acked:
-	case <-time.After(patience):
-		t.Fatal("no records")
-	}
+	testwait.Receive(t, "200 acknowledged records", acked)
 	n.stop()
 	cancel()
 	closeProducer() // it would try again for ever

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/kraft/metalog"
 	"barnabas/internal/protocol/kafka"
@@ -31,11 +32,11 @@ func TestControllerRefusesDescribeClusterWhereControllersDoNotRegister(t *testin
 		o.AutoFormat = false
 		n := launch(t, o, log)
 		n.awaitServing()
-		eventually(t, "the controller has loaded the level", func() bool { return n.controller.image.Load().Features.MetadataVersion == level })
+		testwait.Until(t, "the controller has loaded the level", func() bool { return n.controller.image.Load().Features.MetadataVersion == level })
 		client, done := n.client(kgo.SeedBrokers(address))
 		req := kmsg.NewPtrDescribeClusterRequest()
 		req.EndpointType = 2
-		resp, err := req.RequestWith(n.context(), client.SeedBrokers()[0])
+		resp, err := req.RequestWith(testwait.Context(t), client.SeedBrokers()[0])
 		done()
 		noError(t, err)
 		// Formatting and doctor recognize another cluster by the id.
@@ -52,7 +53,7 @@ func TestCordonsBeginWithTheirLevel(t *testing.T) {
 	n.awaitServing()
 	client, _ := n.client()
 	cordoned := func() bool {
-		resp, err := kmsg.NewPtrDescribeLogDirsRequest().RequestWith(n.context(), client.SeedBrokers()[0])
+		resp, err := kmsg.NewPtrDescribeLogDirsRequest().RequestWith(testwait.Context(t), client.SeedBrokers()[0])
 		noError(t, err)
 		return resp.Dirs[0].IsCordoned
 	}
@@ -71,8 +72,8 @@ func TestCordonsBeginWithTheirLevel(t *testing.T) {
 	req.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{
 		{Feature: kafka.FeatureMetadataVersion, MaxVersionLevel: int16(kafka.MetadataVersionCordonedDirs), UpgradeType: 1},
 	}
-	_, err := req.RequestWith(n.context(), client)
+	_, err := req.RequestWith(testwait.Context(t), client)
 	noError(t, err)
-	eventually(t, "the directory is cordoned", cordoned)
+	testwait.Until(t, "the directory is cordoned", cordoned)
 	n.set(onBroker, "1", "cordoned.log.dirs=")
 }

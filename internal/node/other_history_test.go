@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"barnabas/internal/base/testwait"
 )
 
 // startRefused starts a node, and checks that it stops with the error and leaves its metadata
@@ -22,7 +24,7 @@ func (d *recoveryDrill) startRefused(id int, topic, want string) {
 	case <-n.Failed():
 	case <-n.Serving():
 		d.t.Fatalf("node %d serves with the other history", id)
-	case <-time.After(patience):
+	case <-time.After(testwait.Limit):
 		d.t.Fatalf("node %d does not stop", id)
 	}
 	if err := n.Failure(); !strings.Contains(err.Error(), want) {

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/config"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -33,10 +34,10 @@ func TestABrokerWarnsOfProtectionsInItsFileThatDoNotApply(t *testing.T) {
 		warned("default.replication.factor=3", "controller", "only to topics that are created automatically") != 1 {
 		t.Errorf("after the start:\n%s", log)
 	}
-	altered, err := broker.adminClient().AlterBrokerConfigs(broker.context(), []kadm.AlterConfig{{Name: "unclean.leader.election.enable", Value: new("true")}})
+	altered, err := broker.adminClient().AlterBrokerConfigs(testwait.Context(t), []kadm.AlterConfig{{Name: "unclean.leader.election.enable", Value: new("true")}})
 	noError(t, err)
 	noError(t, altered[0].Err)
-	eventually(t, "a warning of unclean elections", func() bool { return warned(command+"unclean.leader.election.enable=false", "overrides it") == 1 })
+	testwait.Until(t, "a warning of unclean elections", func() bool { return warned(command+"unclean.leader.election.enable=false", "overrides it") == 1 })
 	if warned("min.insync.replicas=2") != 1 {
 		t.Errorf("the warning is repeated:\n%s", log)
 	}

@@ -7,6 +7,7 @@ import (
 	"net"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/security/credentials/ca/catest"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -37,7 +38,7 @@ func TestClientThatUsesANameWithTLSIsToldAName(t *testing.T) {
 		}))
 		noError(t, err)
 		defer client.Close()
-		response, err := kmsg.NewPtrMetadataRequest().RequestWith(n.context(), client.SeedBrokers()[0])
+		response, err := kmsg.NewPtrMetadataRequest().RequestWith(testwait.Context(t), client.SeedBrokers()[0])
 		noError(t, err)
 		hosts := map[int32]string{}
 		for _, b := range response.Brokers {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/protocol/peer"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -27,19 +28,16 @@ func TestTimeoutsOfRequestsToOtherNodesFollowTheConfiguration(t *testing.T) {
 		return nil, ctx.Err()
 	}
 	n := launch(t, o, log)
+	began := time.Now()
 	failed := make(chan error, 1)
 	n.broker.toController.AlterPartition(kmsg.NewPtrAlterPartitionRequest(), func(_ *kmsg.AlterPartitionResponse, err error) { failed <- err })
-	select {
-	case err := <-failed:
-		if !errors.Is(err, peer.ErrNoController) && !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("error %v", err)
-		}
-	case <-time.After(patience / 2):
-		t.Error("controller.socket.timeout.ms has not ended the request")
+	err := testwait.Receive(t, "controller.socket.timeout.ms to end the request", failed)
+	if !errors.Is(err, peer.ErrNoController) && !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("error %v", err)
 	}
-	select {
-	case <-timedOut:
-	case <-time.After(patience / 2):
-		t.Error("socket.connection.setup.timeout.ms does not bound a dial")
+	// The default of the key is 30 s.
+	if took := time.Since(began); took > 15*time.Second {
+		t.Errorf("controller.socket.timeout.ms has ended the request only after %v", took)
 	}
+	testwait.Receive(t, "a dial that socket.connection.setup.timeout.ms bounds", timedOut)
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/kraft/raft"
 	"barnabas/internal/node/datadirs"
 	"barnabas/internal/protocol/kafka"
@@ -31,7 +32,7 @@ func (f *fixture) adminClient() *kadm.Client {
 
 func (f *fixture) awaitVoters(n int) {
 	f.t.Helper()
-	eventually(f.t, fmt.Sprint(n, " voters are committed"), func() bool {
+	testwait.Until(f.t, fmt.Sprint(n, " voters are committed"), func() bool {
 		s := f.quorum.Status()
 		return len(s.Voters) == n && !s.ChangingVoters
 	})
@@ -43,7 +44,7 @@ func (f *fixture) upgradeKRaftVersion() {
 	req.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: kafka.FeatureKRaftVersion, MaxVersionLevel: raft.KRaftVersion1, UpgradeType: 1}}
 	c, done := f.client()
 	defer done()
-	if resp, err := req.RequestWith(f.context(), c); err != nil || resp.ErrorCode != 0 {
+	if resp, err := req.RequestWith(testwait.Context(f.t), c); err != nil || resp.ErrorCode != 0 {
 		f.t.Fatalf("upgrading kraft.version: %+v, %v", resp, err)
 	}
 }
@@ -77,10 +78,10 @@ func TestASingleNodeGrowsToThreeVotersAndIsLost(t *testing.T) {
 			}
 			var move kadm.AlterPartitionAssignmentsReq
 			move.Assign("a", 0, []int32{1, 2, 3})
-			if resp, err := second.adminClient().AlterPartitionAssignments(second.context(), move); err != nil || resp.Error() != nil {
+			if resp, err := second.adminClient().AlterPartitionAssignments(testwait.Context(t), move); err != nil || resp.Error() != nil {
 				t.Fatalf("%+v, %v", resp, err)
 			}
-			eventually(t, "three replicas are in sync", func() bool { return len(second.partition("a").ISR) == 3 })
+			testwait.Until(t, "three replicas are in sync", func() bool { return len(second.partition("a").ISR) == 3 })
 
 			if err := first.Kill(); err != nil {
 				t.Fatal(err)
@@ -120,6 +121,6 @@ func TestTheWipedFounderOfAGrownClusterDoesNotFoundItAgain(t *testing.T) {
 	if wiped.soleVoter() {
 		t.Fatal("the node has founded a second cluster with the same id")
 	}
-	eventually(t, "the node is a voter with its new directory id", func() bool { return wiped.quorum.Status().IsVoter })
+	testwait.Until(t, "the node is a voter with its new directory id", func() bool { return wiped.quorum.Status().IsVoter })
 	wiped.awaitVoters(3)
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/offline/storage"
 	"barnabas/internal/cli/tool"
 	quorumtool "barnabas/internal/cli/tools/quorum"
@@ -111,7 +112,7 @@ func (d *recoveryDrill) addControllers(ids ...int) {
 	for _, id := range ids {
 		var out bytes.Buffer
 		args := []string{"--bootstrap-server", d.clients[id], "--command-config", d.configFile(id), "add-controller"}
-		if code := quorumtool.MetadataQuorum(args, tool.IO{Context: d.running[id].context(), Stdout: &out, Stderr: &out}); code != 0 {
+		if code := quorumtool.MetadataQuorum(args, tool.IO{Context: testwait.Context(d.t), Stdout: &out, Stderr: &out}); code != 0 {
 			d.t.Fatalf("adding node %d: %s", id, &out)
 		}
 	}
@@ -129,7 +130,7 @@ func (d *recoveryDrill) createOn(topic string, replicas ...int32) {
 		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}}}}
 	c, done := n.client()
 	defer done()
-	if resp, err := req.RequestWith(n.context(), c); err != nil || resp.Topics[0].ErrorCode != 0 {
+	if resp, err := req.RequestWith(testwait.Context(d.t), c); err != nil || resp.Topics[0].ErrorCode != 0 {
 		d.t.Fatalf("%+v, %v", resp, err)
 	}
 	for _, id := range replicas {
@@ -139,7 +140,7 @@ func (d *recoveryDrill) createOn(topic string, replicas ...int32) {
 
 func (d *recoveryDrill) awaitInSync(id int, topic string, replicas int) {
 	d.t.Helper()
-	eventually(d.t, fmt.Sprint(topic, " has a leader and ", replicas, " in-sync replicas"), func() bool {
+	testwait.Until(d.t, fmt.Sprint(topic, " has a leader and ", replicas, " in-sync replicas"), func() bool {
 		p := d.running[id].partition(topic)
 		return p.Leader != kafka.NoBroker && p.RecoveryState == kafka.Recovered && len(p.ISR) == replicas
 	})
@@ -152,7 +153,7 @@ func (d *recoveryDrill) checkSurvivesLossOf(lost, other int, topic string, recor
 	n := d.running[other]
 	n.produce(topic, records, 10)
 	n.consume(topic, records+10)
-	eventually(d.t, "another controller is active", func() bool {
+	testwait.Until(d.t, "another controller is active", func() bool {
 		id := n.ActiveController()
 		return id != kafka.NoBroker && id != kafka.BrokerID(lost)
 	})
@@ -338,7 +339,7 @@ func TestRecoveryFromAnOutdatedVoterKeepsWhatItDoesNotKnow(t *testing.T) {
 		t.Errorf("an epoch of the lost records can be given out again: %+v, %+v", now.Topics.ByName("t").Partition(0), now.Cluster.Broker(1))
 	}
 	c, _ := d.running[4].client(kgo.DefaultProduceTopic("t"))
-	if id, _, err := c.ProducerID(d.running[4].context()); err != nil || kafka.ProducerID(id) < lost.NextProducerID+1_000_000 {
+	if id, _, err := c.ProducerID(testwait.Context(t)); err != nil || kafka.ProducerID(id) < lost.NextProducerID+1_000_000 {
 		t.Errorf("producer id %d, and the lost records gave out those below %d: %v", id, lost.NextProducerID, err)
 	}
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tools/transactions"
 
@@ -23,7 +24,7 @@ func (d *recoveryDrill) leaveTransactionOpen() {
 	if err := c.BeginTransaction(); err != nil {
 		d.t.Fatal(err)
 	}
-	if err := c.ProduceSync(n.context(), keyless("t", 0, "open")).FirstErr(); err != nil {
+	if err := c.ProduceSync(testwait.Context(d.t), keyless("t", 0, "open")).FirstErr(); err != nil {
 		d.t.Fatal(err)
 	}
 	if err := n.write(keyless("t", 0, "after")); err != nil {
@@ -47,7 +48,7 @@ func (d *recoveryDrill) transactionsTool(args string) string {
 	d.t.Helper()
 	var out bytes.Buffer
 	all := append([]string{"--bootstrap-server", d.clients[1]}, strings.Fields(args)...)
-	if transactions.Transactions(all, tool.IO{Context: d.running[1].context(), Stdout: &out, Stderr: &out}) != 0 {
+	if transactions.Transactions(all, tool.IO{Context: testwait.Context(d.t), Stdout: &out, Stderr: &out}) != 0 {
 		d.t.Fatalf("%s: %s", args, &out)
 	}
 	return out.String()

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/remotelog/bucket"
 
@@ -31,16 +32,16 @@ func TestRemoteMetadataKeepsItsRecords(t *testing.T) {
 	c, _ := f.client()
 	admin := kadm.NewClient(c)
 	startOf := func(topic string) int64 {
-		offsets, err := admin.ListStartOffsets(f.context(), topic)
+		offsets, err := admin.ListStartOffsets(testwait.Context(t), topic)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return offsets[topic][0].Offset
 	}
-	eventually(t, "retention has run", func() bool { return startOf("other") == 10 })
+	testwait.Until(t, "retention has run", func() bool { return startOf("other") == 10 })
 	f.produce("other", 10, 1)
-	eventually(t, "retention has run again", func() bool { return startOf("other") == 11 })
-	deleted, err := admin.DeleteRecords(f.context(), kadm.Offsets{metadata: {0: {Topic: metadata, At: 4}}})
+	testwait.Until(t, "retention has run again", func() bool { return startOf("other") == 11 })
+	deleted, err := admin.DeleteRecords(testwait.Context(t), kadm.Offsets{metadata: {0: {Topic: metadata, At: 4}}})
 	if err != nil || !errors.Is(deleted.Error(), kerr.PolicyViolation) {
 		t.Errorf("DeleteRecords: %v, %v", deleted.Error(), err)
 	}

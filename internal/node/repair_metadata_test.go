@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/node/metrics"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/storage/logdir"
@@ -56,14 +57,14 @@ func TestARunningNodeRepairsItsMetadataFromMemory(t *testing.T) {
 		if _, err := n.scrubQuorum(); err != nil {
 			t.Fatal(err)
 		}
-		eventually(t, pattern+" is repaired", func() bool { return gone() && n.quorum.Status().DamagedFiles == 0 })
+		testwait.Until(t, pattern+" is repaired", func() bool { return gone() && n.quorum.Status().DamagedFiles == 0 })
 	}
 	repair("meta.properties", 2)
 	repair("recovery-point-offset-checkpoint", 2)
 	repair("__cluster_metadata-0/quorum-state", 2)
 	repair("__cluster_metadata-0/*.log", 500)
 	repair("__cluster_metadata-0/*.checkpoint", 200)
-	eventually(t, "five repairs are counted", func() bool { return sum(n.scrape()[metrics.Table()[metrics.MetadataRepairs].Name]) == 5 })
+	testwait.Until(t, "five repairs are counted", func() bool { return sum(n.scrape()[metrics.Table()[metrics.MetadataRepairs].Name]) == 5 })
 	if lines := strings.Count(n.log.String(), "repaired a damaged file"); lines > 5 {
 		t.Errorf("%d lines about repairs", lines)
 	}
@@ -79,7 +80,7 @@ func TestAWipedLeaderLosesNoRecordsAndVotesUnderANewIdentity(t *testing.T) {
 	nodes := p.start(1, 2, 3)
 	c, done := nodes[1].client()
 	admin := kadm.NewClient(c)
-	if _, err := admin.CreateTopic(nodes[1].context(), 3, 3, nil, "a"); err != nil {
+	if _, err := admin.CreateTopic(testwait.Context(t), 3, 3, nil, "a"); err != nil {
 		t.Fatal(err)
 	}
 	done()
@@ -97,7 +98,7 @@ func TestAWipedLeaderLosesNoRecordsAndVotesUnderANewIdentity(t *testing.T) {
 	}
 	wiped := nodes[3]
 	wiped.awaitServing()
-	eventually(t, "the wiped node is a voter and in sync again", func() bool {
+	testwait.Until(t, "the wiped node is a voter and in sync again", func() bool {
 		for _, partition := range wiped.Image().Topics.ByName("a").All() {
 			if len(partition.ISR) < 3 {
 				return false
@@ -119,7 +120,7 @@ func TestAVoterThatRenewsItsDirectoryIDKeepsItsReplicas(t *testing.T) {
 	p := newPlan(t, 3, combined, combined, combined)
 	nodes := p.start(1, 2, 3)
 	c, done := nodes[1].client()
-	if _, err := kadm.NewClient(c).CreateTopic(nodes[1].context(), 1, 3, nil, "a"); err != nil {
+	if _, err := kadm.NewClient(c).CreateTopic(testwait.Context(t), 1, 3, nil, "a"); err != nil {
 		t.Fatal(err)
 	}
 	done()
@@ -129,7 +130,7 @@ func TestAVoterThatRenewsItsDirectoryIDKeepsItsReplicas(t *testing.T) {
 		return id
 	}
 	nodes[1].produce("a", 0, 10)
-	eventually(t, "the node knows the topic", func() bool { return n.Image().Topics.ByName("a") != nil })
+	testwait.Until(t, "the node knows the topic", func() bool { return n.Image().Topics.ByName("a") != nil })
 	// With static voters in its configuration, a node without a metadata log looks like a new voter.
 	var static []string
 	for id := 1; id <= 3; id++ {
@@ -146,7 +147,7 @@ func TestAVoterThatRenewsItsDirectoryIDKeepsItsReplicas(t *testing.T) {
 		t.Cleanup(func() { _ = started.Kill() })
 		n = started
 		n.awaitServing()
-		eventually(t, "the node is a voter under a new id", func() bool {
+		testwait.Until(t, "the node is a voter under a new id", func() bool {
 			s := n.quorum.Status()
 			return s.IsVoter && !s.ChangingVoters && !s.Voters.Contains(old.ReplicaKey)
 		})
@@ -159,7 +160,7 @@ func TestAVoterThatRenewsItsDirectoryIDKeepsItsReplicas(t *testing.T) {
 	for range 2 {
 		n.stop()
 		n = p.start(3)[3]
-		eventually(t, "the replica is assigned to the new id", func() bool { return assigned() == n.broker.replicas.Dirs()[0].ID() })
+		testwait.Until(t, "the replica is assigned to the new id", func() bool { return assigned() == n.broker.replicas.Dirs()[0].ID() })
 	}
 	if ids := n.Image().Cluster.Broker(3).Directories; len(ids) != 1 {
 		t.Errorf("the broker is registered with %v", ids)

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/storage/logdir"
@@ -73,7 +74,7 @@ func TestABackupCopiedOverABrokerIsNoCleanShutdown(t *testing.T) {
 			nodes := p.start(1, 2, 3, 4)
 			c, done := nodes[2].client()
 			two := "2"
-			_, err := kadm.NewClient(c).CreateTopic(nodes[2].context(), 1, 3, map[string]*string{"min.insync.replicas": &two}, "t")
+			_, err := kadm.NewClient(c).CreateTopic(testwait.Context(t), 1, 3, map[string]*string{"min.insync.replicas": &two}, "t")
 			noError(t, err)
 			done()
 			allInSync := func() bool {
@@ -89,7 +90,7 @@ func TestABackupCopiedOverABrokerIsNoCleanShutdown(t *testing.T) {
 			if taken == "stopped" {
 				nodes[2] = p.start(2)[2]
 			}
-			eventually(t, "all replicas are in sync", allInSync)
+			testwait.Until(t, "all replicas are in sync", allInSync)
 			nodes[2].produce("t", 100, 900)
 			for _, id := range []int{4, 3, 2} {
 				nodes[id].stop()
@@ -100,7 +101,7 @@ func TestABackupCopiedOverABrokerIsNoCleanShutdown(t *testing.T) {
 				t.Errorf("the directory counts as cleanly shut down: %+v", mark)
 			}
 			p.start(3, 4)
-			eventually(t, "all replicas are in sync again", allInSync)
+			testwait.Until(t, "all replicas are in sync again", allInSync)
 			restored.consume("t", 1000)
 		})
 	}
@@ -114,7 +115,7 @@ func TestABackupCopiedOverAVoterMakesItRecover(t *testing.T) {
 	backup := t.TempDir()
 	copyOver(t, p.dirs[3], backup)
 	before := nodes[3].quorum.Status().Epoch
-	eventually(t, "a later epoch", func() bool {
+	testwait.Until(t, "a later epoch", func() bool {
 		// A voter that has started late must have recovered before the leader may go.
 		for _, n := range nodes {
 			if n.quorum.Status().Recovering {
@@ -136,7 +137,7 @@ func TestABackupCopiedOverAVoterMakesItRecover(t *testing.T) {
 		t.Fatal("the voter may vote although it has forgotten records")
 	}
 	p.start(1, 2)
-	eventually(t, "it votes again", func() bool {
+	testwait.Until(t, "it votes again", func() bool {
 		s := restored.quorum.Status()
 		return s.IsVoter && !s.Recovering
 	})
@@ -230,7 +231,7 @@ func TestASingleNodeDoesNotStartWithoutASegmentOfItsMetadataLog(t *testing.T) {
 		noError(t, err)
 		return paths
 	}
-	eventually(t, "four segments", func() bool { return len(segments()) >= 4 })
+	testwait.Until(t, "four segments", func() bool { return len(segments()) >= 4 })
 	n.stop()
 	noError(t, os.Remove(segments()[len(segments())-2]))
 	o, _ := options(t, dir)

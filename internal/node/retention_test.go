@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/protocol/kafka"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -26,15 +27,15 @@ func TestRetentionInANode(t *testing.T) {
 	c, _ := f.client()
 	admin := kadm.NewClient(c)
 	startOf := func(topic string) int64 {
-		offsets, err := admin.ListStartOffsets(f.context(), topic)
+		offsets, err := admin.ListStartOffsets(testwait.Context(t), topic)
 		if err != nil {
 			t.Fatal(err)
 		}
 		o, _ := offsets.Lookup(topic, 0)
 		return o.Offset
 	}
-	eventually(t, "the records are gone", func() bool { return startOf("tiny") == 10 })
-	eventually(t, "their file is", func() bool {
+	testwait.Until(t, "the records are gone", func() bool { return startOf("tiny") == 10 })
+	testwait.Until(t, "their file is", func() bool {
 		_, err := os.Stat(filepath.Join(dir, "tiny-0", "00000000000000000000.log.deleted"))
 		return os.IsNotExist(err)
 	})
@@ -46,17 +47,15 @@ func TestRetentionInANode(t *testing.T) {
 	if status, body := f.get("/topics/why?topic=nosuch"); status != 404 || body != "this node has no replica of topic \"nosuch\"\n" {
 		t.Errorf("%d %s", status, body)
 	}
-	if _, body := f.get("/metrics"); !strings.Contains(body, `barnabas_log_deleted_segments_total{logDirectory="`+dir+`"}`) {
-		t.Error("no metric of deleted segments")
-	}
-	deleted, err := admin.DeleteRecords(f.context(), kadm.Offsets{"kept": {0: {Topic: "kept", Partition: 0, At: 4}}})
+	f.awaitLines(`barnabas_log_deleted_segments_total{logDirectory="` + dir + `"}`)
+	deleted, err := admin.DeleteRecords(testwait.Context(t), kadm.Offsets{"kept": {0: {Topic: "kept", Partition: 0, At: 4}}})
 	if err != nil || deleted["kept"][0].LowWatermark != 4 || startOf("kept") != 4 {
 		t.Errorf("%+v, %v, start %d", deleted, err, startOf("kept"))
 	}
 	if text, err := os.ReadFile(filepath.Join(dir, "log-start-offset-checkpoint")); err != nil || !strings.Contains(string(text), "kept 0 4\n") {
 		t.Errorf("%q, %v", text, err)
 	}
-	answer, err := c.Broker(int(f.config.Node.ID)).Request(f.context(), kmsg.NewPtrDescribeLogDirsRequest())
+	answer, err := c.Broker(int(f.config.Node.ID)).Request(testwait.Context(t), kmsg.NewPtrDescribeLogDirsRequest())
 	if err != nil {
 		t.Fatal(err)
 	}

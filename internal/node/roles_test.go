@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/config"
 	"barnabas/internal/node/datadirs"
 	"barnabas/internal/protocol/kafka"
@@ -25,7 +26,7 @@ func TestSeparateRolesFormACluster(t *testing.T) {
 		t.Error("the broker responded before its own metadata had the topic")
 	}
 	broker.produce("a", 0, 100)
-	eventually(t, "all controllers are registered", func() bool { return broker.Image().Cluster.Controllers.Len() == 3 })
+	testwait.Until(t, "all controllers are registered", func() bool { return broker.Image().Cluster.Controllers.Len() == 3 })
 
 	active := int(broker.ActiveController())
 	if status, r := nodes[active].ready(); status != http.StatusOK {
@@ -39,7 +40,7 @@ func TestSeparateRolesFormACluster(t *testing.T) {
 	}
 	c, _ := broker.client()
 	week := "604800000"
-	altered, err := kadm.NewClient(c).AlterTopicConfigs(broker.context(), []kadm.AlterConfig{{Name: "retention.ms", Value: &week}}, "a")
+	altered, err := kadm.NewClient(c).AlterTopicConfigs(testwait.Context(t), []kadm.AlterConfig{{Name: "retention.ms", Value: &week}}, "a")
 	if err != nil || altered[0].Err != nil {
 		t.Fatalf("a forwarded request after the controller's death: %+v, %v", altered, err)
 	}
@@ -74,7 +75,7 @@ func TestABrokerIsFencedUntilItsLogsAreOpen(t *testing.T) {
 	release := hold(&o, own)
 	defer release()
 	slow := launch(t, o, log)
-	eventually(t, "the broker waits for its logs", func() bool {
+	testwait.Until(t, "the broker waits for its logs", func() bool {
 		_, r := slow.ready()
 		return strings.HasPrefix(r.WaitingFor, "log recovery")
 	})
@@ -90,9 +91,9 @@ func TestClientsAtTheConnectionLimitDoNotShutOutTheController(t *testing.T) {
 	n := start(t, t.TempDir(), "max.connections=1", "inter.broker.listener.name=INTERNAL", "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT",
 		"listeners=PLAINTEXT://127.0.0.1:0,INTERNAL://localhost:0,CONTROLLER://127.0.0.1:0")
 	for _, listener := range []string{"PLAINTEXT", "CONTROLLER"} {
-		c := peer.NewClient(n.Address(listener).String(), peer.Options{ConnectTimeout: patience})
+		c := peer.NewClient(n.Address(listener).String(), peer.Options{ConnectTimeout: testwait.Limit})
 		defer c.Close()
-		if _, err := c.Do(n.context(), kmsg.NewPtrApiVersionsRequest()); err != nil {
+		if _, err := c.Do(testwait.Context(t), kmsg.NewPtrApiVersionsRequest()); err != nil {
 			t.Fatalf("%s: %v", listener, err)
 		}
 	}
@@ -117,7 +118,7 @@ func TestANodeOfAnotherClusterSaysWhyItIsNotReady(t *testing.T) {
 	o, log := p.options(2)
 	o.Cluster = datadirs.Cluster{ID: "another"}
 	stranger := launch(t, o, log)
-	eventually(t, "/readyz names the cluster id", func() bool {
+	testwait.Until(t, "/readyz names the cluster id", func() bool {
 		_, r := stranger.ready()
 		return strings.Contains(r.WaitingFor, "INCONSISTENT_CLUSTER_ID")
 	})

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/security/scram"
@@ -32,7 +33,7 @@ func scramChallenge(t *testing.T, address, name string) (salt []byte, iterations
 	conn, err := net.Dial("tcp", address)
 	noError(t, err)
 	defer func() { _ = conn.Close() }()
-	noError(t, conn.SetDeadline(time.Now().Add(time.Minute)))
+	noError(t, conn.SetDeadline(time.Now().Add(testwait.Limit)))
 	var response kmsg.Response
 	for _, request := range []kmsg.Request{
 		&kmsg.SASLHandshakeRequest{Version: 1, Mechanism: "SCRAM-SHA-256"},
@@ -62,13 +63,13 @@ func setPassword(t *testing.T, nodes []*fixture, user, password, salt string, it
 	t.Helper()
 	salted, err := scram.SHA256.SaltPassword(password, []byte(salt), iterations)
 	noError(t, err)
-	altered, err := nodes[0].adminClient().AlterUserSCRAMs(nodes[0].context(), nil,
+	altered, err := nodes[0].adminClient().AlterUserSCRAMs(testwait.Context(t), nil,
 		[]kadm.UpsertSCRAM{{User: user, Mechanism: kadm.ScramSha256, Iterations: iterations, Salt: []byte(salt), SaltedPassword: salted}})
 	noError(t, err)
 	noError(t, altered.Error())
 	_, serverKey := scram.SHA256.Keys(salted)
 	for _, n := range nodes {
-		eventually(t, "the credential is replicated", func() bool {
+		testwait.Until(t, "the credential is replicated", func() bool {
 			r, ok := n.Image().SCRAM.Get(image.SCRAMKey{Mechanism: int8(scram.SHA256), User: user})
 			return ok && string(r.ServerKey) == string(serverKey)
 		})
@@ -172,7 +173,7 @@ func TestNoRequestReadsOrChangesTheSCRAMSecret(t *testing.T) {
 			&kmsg.DescribeConfigsRequest{IncludeSynonyms: true, Resources: []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: name}}},
 			&kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: name}}},
 		} {
-			response, err := c.SeedBrokers()[0].Request(n.context(), request)
+			response, err := c.SeedBrokers()[0].Request(testwait.Context(t), request)
 			noError(t, err)
 			if strings.Contains(string(response.AppendTo(nil)), secret) {
 				t.Errorf("%T of broker %q shows the secret", response, name)

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/node/datadirs"
 	"barnabas/internal/protocol/peer"
@@ -115,12 +116,14 @@ func TestNodesOfSeparateRolesAuthenticateEachOther(t *testing.T) {
 			client, err := kgo.NewClient(kgo.SeedBrokers(p.clients[2]), kgo.DialTLSConfig(trust.Client("127.0.0.1")), kgo.SASL(credentials), kgo.MetadataMinAge(10*time.Millisecond))
 			noError(t, err)
 			defer client.Close()
-			ctx := nodes[1].context()
+			ctx := testwait.Context(t)
 			_, err = kadm.NewClient(client).CreateTopic(ctx, 1, 2, map[string]*string{"min.insync.replicas": new("2")}, "t")
 			noError(t, err)
 			noError(t, client.ProduceSync(ctx, &kgo.Record{Topic: "t"}).FirstErr())
-			if stats := nodes[0].controller.server.Stats().Listeners[0]; stats.Authenticated.Load() < 2 || stats.AuthenticationFailed.Load() > 0 {
-				t.Errorf("the controller accepted %d logins and refused %d", stats.Authenticated.Load(), stats.AuthenticationFailed.Load())
+			stats := nodes[0].controller.server.Stats().Listeners[0]
+			testwait.Until(t, "the controller counts two logins", func() bool { return stats.Authenticated.Load() >= 2 })
+			if refused := stats.AuthenticationFailed.Load(); refused > 0 {
+				t.Errorf("the controller refused %d logins", refused)
 			}
 		})
 	}
@@ -140,7 +143,7 @@ func TestRequestsBeforeAuthenticationAreNotMetered(t *testing.T) {
 		Ops:    []kmsg.AlterClientQuotasRequestEntryOp{{Key: "request_percentage", Value: 1e-12}},
 	}}})
 	noError(t, err)
-	eventually(t, "the quota", func() bool { return n.Image().Quotas.Len() == 1 })
+	testwait.Until(t, "the quota", func() bool { return n.Image().Quotas.Len() == 1 })
 	// The first request after the login is over the quota only if ApiVersions was charged.
 	resp, err := connect("shared").Do(t.Context(), kmsg.NewPtrMetadataRequest())
 	noError(t, err)

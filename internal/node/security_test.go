@@ -5,11 +5,14 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"barnabas/internal/base/clock"
+	"barnabas/internal/base/testrun"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/config"
 	"barnabas/internal/node/datadirs"
@@ -27,7 +30,7 @@ func securedConfig(t *testing.T, authority *catest.Authority, overrides ...strin
 	for key, value := range authority.Properties("node") {
 		overrides = append(overrides, key+"="+value)
 	}
-	c, _, err := config.Load(config.Options{Overrides: append(overrides, "log.dirs=/d", "barnabas.admin.listener=none", "sasl.enabled.mechanisms=PLAIN",
+	c, _, err := config.Load(config.Options{Overrides: append(slices.Concat(testrun.NodeSettings(), overrides), "log.dirs=/d", "barnabas.admin.listener=none", "sasl.enabled.mechanisms=PLAIN",
 		"sasl.jaas.config="+jaas.PlainModule+" required username=n password=p user_n=p;")})
 	if err != nil {
 		t.Fatal(err)
@@ -64,7 +67,7 @@ func startSecured(t *testing.T, cluster datadirs.Cluster, c *config.Broker) *Nod
 	})
 	select {
 	case <-n.Serving():
-	case <-time.After(time.Minute):
+	case <-time.After(testwait.Limit):
 		t.Fatalf("not ready: %s", n.readiness().WaitingFor)
 	}
 	return n
@@ -81,9 +84,7 @@ func TestBrokerSecuresAControllerListenerThatItDoesNotServe(t *testing.T) {
 	}
 	startSecured(t, cluster, securedConfig(t, authority, protocols, "listeners=IN://127.0.0.1:0", "node.id=2", "process.roles=broker",
 		"controller.quorum.bootstrap.servers="+first.Address("CONTROLLER").String()))
-	if first.controller.server.Stats().Listeners[0].Authenticated.Load() == 0 {
-		t.Error("the broker registered without authentication")
-	}
+	testwait.Until(t, "the broker's login is counted", func() bool { return first.controller.server.Stats().Listeners[0].Authenticated.Load() > 0 })
 }
 
 func TestPeerAuthentication(t *testing.T) {
@@ -92,12 +93,12 @@ func TestPeerAuthentication(t *testing.T) {
 	n := startSecured(t, datadirs.Cluster{}, securedConfig(t, authority,
 		"listeners=IN://127.0.0.1:0,CONTROLLER://127.0.0.1:0", "listener.security.protocol.map=IN:SSL,CONTROLLER:SASL_SSL",
 		"listener.name.controller.ssl.client.auth=required", "connections.max.reauth.ms=2000"))
-	connect := func(properties map[string]string, password string) (func() error, *bytes.Buffer) {
+	connect := func(properties map[string]string, password string) (func() error, *testwait.Log) {
 		stores, err := tlsconfig.Load(properties)
 		if err != nil {
 			t.Fatal(err)
 		}
-		log := &bytes.Buffer{}
+		log := &testwait.Log{}
 		c := peer.NewClient(n.Address("CONTROLLER").String(), peer.Options{Security: &peer.Security{
 			TLS: stores.Client, SASL: plain.Auth{User: "n", Pass: password}.AsMechanism(), Log: slog.New(slog.NewTextHandler(log, nil)),
 		}})
@@ -119,7 +120,7 @@ func TestPeerAuthentication(t *testing.T) {
 				t.Fatalf("%s: %v", want, err)
 			}
 		}
-		if got := log.String(); strings.Count(got, "\n") != 1 || !strings.Contains(got, want) || strings.Contains(got, "hunter2") {
+		if got := log.Await(t, want); strings.Count(got, "\n") != 1 || strings.Contains(got, "hunter2") {
 			t.Errorf("%s: %s", want, got)
 		}
 	}
@@ -127,7 +128,7 @@ func TestPeerAuthentication(t *testing.T) {
 		t.Errorf("%d connections for 60 attempts", accepted)
 	}
 	do, _ := connect(authority.Properties("peer"), "p")
-	eventually(t, "requests beyond the end of the first session", func() bool {
+	testwait.Until(t, "requests beyond the end of the first session", func() bool {
 		if err := do(); err != nil {
 			t.Fatal(err)
 		}

@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/sharestate"
 
@@ -53,7 +54,7 @@ func (s syncStore) wantRead(key sharestate.Key, want sharestate.State) {
 }
 
 func (f *fixture) topicID(name string) kafka.UUID {
-	eventually(f.t, "topic "+name, func() bool { return f.Image().Topics.ByName(name) != nil })
+	testwait.Until(f.t, "topic "+name, func() bool { return f.Image().Topics.ByName(name) != nil })
 	return f.Image().Topics.ByName(name).ID
 }
 
@@ -93,7 +94,7 @@ func TestShareStateIsReachedFromEveryBrokerAndSurvivesItsCoordinator(t *testing.
 	}
 
 	c, closeClient := nodes[2].client()
-	resp, err := c.SeedBrokers()[0].Request(nodes[2].context(), find)
+	resp, err := c.SeedBrokers()[0].Request(testwait.Context(t), find)
 	closeClient()
 	if err != nil {
 		t.Fatal(err)
@@ -137,7 +138,7 @@ func TestShareStateLogIsPrunedAndDeletedTopicsLeaveIt(t *testing.T) {
 		state, _ := n.broker.replicas.Led(kafka.ShareGroupStateTopic, 0, epoch).State()
 		return state.Start, state.End
 	}
-	eventually(t, "a log of two snapshots", func() bool {
+	testwait.Until(t, "a log of two snapshots", func() bool {
 		start, end := records()
 		return end-start == 2
 	})
@@ -149,11 +150,11 @@ func TestShareStateLogIsPrunedAndDeletedTopicsLeaveIt(t *testing.T) {
 	n.shareStore().wantRead(hot, shareStateFrom(90))
 	c, closeClient := n.client()
 	defer closeClient()
-	deletion := &kmsg.DeleteTopicsRequest{TimeoutMillis: 10_000, Topics: []kmsg.DeleteTopicsRequestTopic{{Topic: new("jobs")}}}
-	if _, err := c.Request(n.context(), deletion); err != nil {
+	deletion := &kmsg.DeleteTopicsRequest{TimeoutMillis: limitMillis, Topics: []kmsg.DeleteTopicsRequestTopic{{Topic: new("jobs")}}}
+	if _, err := c.Request(testwait.Context(t), deletion); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "an empty log", func() bool {
+	testwait.Until(t, "an empty log", func() bool {
 		start, end := records()
 		return start > 0 && start == end
 	})

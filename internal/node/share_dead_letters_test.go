@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/broker/share/inflight"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
@@ -41,7 +42,7 @@ func (r *rejecter) fetch(rejected ...int64) int {
 		Topics: []kmsg.ShareFetchRequestTopic{{TopicID: r.key.TopicID, Partitions: []kmsg.ShareFetchRequestTopicPartition{partition}}},
 	}
 	r.epoch++
-	resp, err := req.RequestWith(r.context(), r.conn.SeedBrokers()[0])
+	resp, err := req.RequestWith(testwait.Context(r.t), r.conn.SeedBrokers()[0])
 	if err != nil || resp.ErrorCode != 0 {
 		r.t.Fatalf("%v, %+v", err, resp)
 	}
@@ -66,7 +67,7 @@ func (f *fixture) setDeadLetterConfig(resource image.ConfigResource, pairs ...st
 	c, closeClient := f.client()
 	defer closeClient()
 	req := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{change}}
-	if resp, err := req.RequestWith(f.context(), c.SeedBrokers()[0]); err != nil || resp.Resources[0].ErrorCode != 0 {
+	if resp, err := req.RequestWith(testwait.Context(f.t), c.SeedBrokers()[0]); err != nil || resp.Resources[0].ErrorCode != 0 {
 		f.t.Fatalf("%v, %+v", err, resp)
 	}
 }
@@ -78,7 +79,7 @@ func (f *fixture) wantLetters(topic string, want string) {
 	defer closeClient()
 	var got []string
 	for len(got) < len(strings.Fields(want)) {
-		fetches := c.PollFetches(f.context())
+		fetches := c.PollFetches(testwait.Context(f.t))
 		if err := fetches.Err(); err != nil {
 			f.t.Fatal(err)
 		}
@@ -104,13 +105,13 @@ func TestDeadLetterReachesAnotherBrokerAndSurvivesItsLeader(t *testing.T) {
 		n.awaitServing()
 	}
 	c, closeClient := nodes[2].client()
-	create := &kmsg.CreateTopicsRequest{TimeoutMillis: 10_000}
+	create := &kmsg.CreateTopicsRequest{TimeoutMillis: limitMillis}
 	for name, replicas := range map[string][]int32{"jobs": {2, 3}, "dlq.jobs": {3}} {
 		create.Topics = append(create.Topics, kmsg.CreateTopicsRequestTopic{
 			Topic: name, NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}},
 		})
 	}
-	if _, err := create.RequestWith(nodes[2].context(), c); err != nil {
+	if _, err := create.RequestWith(testwait.Context(t), c); err != nil {
 		t.Fatal(err)
 	}
 	closeClient()
@@ -123,20 +124,20 @@ func TestDeadLetterReachesAnotherBrokerAndSurvivesItsLeader(t *testing.T) {
 	nodes[2].shareStore().initialize(key)
 
 	first := nodes[2].rejecter(key)
-	eventually(t, "records", func() bool { return first.fetch() > 0 })
+	testwait.Until(t, "records", func() bool { return first.fetch() > 0 })
 	first.fetch(0)
 	nodes[3].wantLetters("dlq.jobs", "10@0")
 
 	// A compacted topic refuses the next letter, which has no key.
 	nodes[3].setDeadLetterConfig(letters, "cleanup.policy=compact")
 	first.fetch(1)
-	eventually(t, "a refused letter", func() bool { return nodes[2].broker.deadLetters.Stats().Failures > 0 })
+	testwait.Until(t, "a refused letter", func() bool { return nodes[2].broker.deadLetters.Stats().Failures > 0 })
 	if err := nodes[2].Kill(); err != nil {
 		t.Fatal(err)
 	}
 	nodes[3].setDeadLetterConfig(letters, "cleanup.policy=delete")
 	second := nodes[3].rejecter(key)
-	eventually(t, "the letter", func() bool {
+	testwait.Until(t, "the letter", func() bool {
 		if second.fetch() > 0 {
 			t.Fatal("a rejected record is delivered again")
 		}
@@ -147,34 +148,32 @@ func TestDeadLetterReachesAnotherBrokerAndSurvivesItsLeader(t *testing.T) {
 
 func TestDeadLetterTopicIsCreatedOnlyOnRequestAndAtLevelTwo(t *testing.T) {
 	t.Parallel()
-	n := start(t, t.TempDir(), "share.coordinator.state.topic.num.partitions=1")
+	n := start(t, t.TempDir(), autoCreate, "share.coordinator.state.topic.num.partitions=1")
 	n.create("jobs", 1, nil)
 	n.setDeadLetterConfig(image.ConfigResource{Type: image.GroupResource, Name: "g"}, "share.auto.offset.reset=earliest", "errors.deadletterqueue.topic.name=dlq.jobs")
 	n.produce("jobs", 0, 3)
 	key := sharestate.Key{Group: "g", TopicID: n.topicID("jobs")}
 	n.shareStore().initialize(key)
 	r := n.rejecter(key)
-	eventually(t, "records", func() bool { return r.fetch() > 0 })
+	testwait.Until(t, "records", func() bool { return r.fetch() > 0 })
 
 	r.fetch(0)
-	eventually(t, "a dropped letter in the metrics", func() bool {
-		_, page := n.get("/metrics")
-		return strings.Contains(page, "\nbarnabas_share_dead_letters_dropped_total 1\n")
-	})
+	n.awaitLines("\nbarnabas_share_dead_letters_dropped_total 1\n")
 
 	n.setDeadLetterConfig(image.ConfigResource{Type: image.BrokerResource}, "errors.deadletterqueue.auto.create.topics.enable=true")
 	r.fetch(1)
 	n.topicID("dlq.jobs")
 	n.wantLetters("dlq.jobs", "@1")
 
-	downgrade := &kmsg.UpdateFeaturesRequest{TimeoutMillis: 10_000, FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{
+	downgrade := &kmsg.UpdateFeaturesRequest{TimeoutMillis: limitMillis, FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{
 		{Feature: "share.version", MaxVersionLevel: 1, UpgradeType: 2},
 	}}
-	if resp, err := downgrade.RequestWith(n.context(), r.conn); err != nil || resp.ErrorCode != 0 {
+	if resp, err := downgrade.RequestWith(testwait.Context(t), r.conn); err != nil || resp.ErrorCode != 0 {
 		t.Fatalf("%v, %+v", err, resp)
 	}
 	r.fetch(2)
-	eventually(t, "three archived records", func() bool { return n.broker.shares.Stats().Archived == 3 })
+	testwait.Until(t, "three archived records", func() bool { return n.broker.shares.Stats().Archived == 3 })
+	testwait.Until(t, "the written letter is counted", func() bool { return n.broker.deadLetters.Stats().Written > 0 })
 	if st := n.broker.deadLetters.Stats(); st.Written != 1 || st.Dropped != 1 {
 		t.Errorf("at share.version 1 the counts are %+v", st)
 	}

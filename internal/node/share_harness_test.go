@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/node/metrics"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
@@ -56,7 +57,7 @@ func (f *fixture) workQueue(topic, group string, settings ...string) *workQueue 
 
 func (q *workQueue) request(req kmsg.Request) kmsg.Response {
 	q.t.Helper()
-	resp, err := q.admin.Request(q.context(), req)
+	resp, err := q.admin.Request(testwait.Context(q.t), req)
 	if err != nil {
 		q.t.Fatal(err)
 	}
@@ -68,8 +69,8 @@ func (q *workQueue) initialize() {
 	q.t.Helper()
 	beat := &kmsg.ShareGroupHeartbeatRequest{GroupID: q.group, MemberID: "first", SubscribedTopicNames: []string{q.topic}}
 	refused := ""
-	eventually(q.t, "an assignment", func() bool {
-		resp, err := beat.RequestWith(q.context(), q.admin)
+	testwait.Until(q.t, "an assignment", func() bool {
+		resp, err := beat.RequestWith(testwait.Context(q.t), q.admin)
 		if err == nil {
 			err = kerr.ErrorForCode(resp.ErrorCode)
 		}
@@ -95,10 +96,10 @@ func (q *workQueue) fill(partition int32, counts ...int) {
 		for range n {
 			b.Append(record.Record{Timestamp: q.clock.Now().UnixMilli(), Value: make([]byte, 100)})
 		}
-		req := &kmsg.ProduceRequest{Acks: -1, TimeoutMillis: 10_000, Topics: []kmsg.ProduceRequestTopic{{
+		req := &kmsg.ProduceRequest{Acks: -1, TimeoutMillis: limitMillis, Topics: []kmsg.ProduceRequestTopic{{
 			Topic: q.topic, TopicID: q.topicID, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: must(b.Build())}},
 		}}}
-		resp := must(q.admin.SeedBrokers()[0].Request(q.context(), req)).(*kmsg.ProduceResponse)
+		resp := must(q.admin.SeedBrokers()[0].Request(testwait.Context(q.t), req)).(*kmsg.ProduceResponse)
 		if code := resp.Topics[0].Partitions[0].ErrorCode; code != 0 {
 			q.t.Fatal(kafka.ErrorCode(code))
 		}
@@ -108,7 +109,7 @@ func (q *workQueue) fill(partition int32, counts ...int) {
 // awaitLag waits until the coordinator's metric has the lag of the group.
 func (q *workQueue) awaitLag(want float64) {
 	q.t.Helper()
-	eventually(q.t, fmt.Sprint("a lag of ", want), func() bool {
+	testwait.Until(q.t, fmt.Sprint("a lag of ", want), func() bool {
 		q.broker.watcher.ObserveShareGroups()
 		family := q.scrape()[metrics.Table()[metrics.ShareGroupLag].Name]
 		for _, m := range family.GetMetric() {
@@ -168,7 +169,7 @@ func (w *worker) fetch(changes ...shareChange) *kmsg.ShareFetchResponse {
 	for _, change := range changes {
 		change(req)
 	}
-	resp, err := w.broker.Request(w.context(), req)
+	resp, err := w.broker.Request(testwait.Context(w.t), req)
 	if err != nil {
 		w.t.Error(err)
 		return new(kmsg.ShareFetchResponse)

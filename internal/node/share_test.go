@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/broker/share/inflight"
 	"barnabas/internal/node/metrics"
 	"barnabas/internal/objectstore/memstore"
@@ -57,30 +58,29 @@ func shareMetricsCount(q *workQueue) {
 	q.fill(0, 10)
 	a := q.worker("a")
 	sent := len(a.want("0-9#1").Topics[0].Partitions[0].Records)
-	wantValue(q.t, q.scrape(), metrics.BytesOut, float64(sent))
+	q.awaitValue(metrics.BytesOut, float64(sent))
 	a.want("0-0#2", acknowledging(0, 0, inflight.Release), acknowledging(1, 3, inflight.Accept), acknowledging(4, 5, inflight.Reject))
 	q.awaitLag(5)
-	families := q.scrape()
 	for id, want := range map[metrics.ID]float64{
 		metrics.ShareSessions: 1, metrics.SharePartitions: 1, metrics.ShareRecordsInFlight: 10, metrics.ShareRecordsAcquired: 5, metrics.ShareDeliveries: 11,
 		metrics.ShareRedeliveries: 1, metrics.ShareRecordsArchived: 2, metrics.ShareGroupInFlight: 10, metrics.ShareGroupRedeliveries: 1,
 	} {
-		wantValue(q.t, families, id, want)
+		q.awaitValue(id, want)
 	}
 	for kind, want := range map[string]float64{"Accept": 3, "Release": 1, "Reject": 2} {
-		wantValue(q.t, families, metrics.ShareAcknowledgements, want, "ackType", kind)
+		q.awaitValue(metrics.ShareAcknowledgements, want, "ackType", kind)
 	}
-	reports := must(q.broker.shares.Explain(q.context(), q.group))
+	reports := must(q.broker.shares.Explain(testwait.Context(q.t), q.group))
 	if len(reports) != 1 || reports[0].ReadEnd != 10 || reports[0].Oldest.Member != "a" || reports[0].Oldest.Count != 2 {
 		q.t.Errorf("%+v", reports)
 	}
 
 	// The lag is still reported when nobody fetches.
 	a.disconnect()
-	eventually(q.t, "the share partition leaves memory", func() bool { return q.broker.shares.Stats().Partitions == 0 })
+	testwait.Until(q.t, "the share partition leaves memory", func() bool { return q.broker.shares.Stats().Partitions == 0 })
 	q.fill(0, 3)
 	q.awaitLag(8)
-	wantValue(q.t, q.scrape(), metrics.ShareRecordsInFlight, 0)
+	q.awaitValue(metrics.ShareRecordsInFlight, 0)
 }
 
 // KAFKA-19950.
@@ -95,7 +95,7 @@ func shareOldConnectionReleasesNothing(q *workQueue) {
 	a := q.worker("a")
 	a.want("5-9#1")
 	old.disconnect()
-	eventually(q.t, "the old connection has ended", func() bool { return q.broker.shares.Stats().Sessions == 1 })
+	testwait.Until(q.t, "the old connection has ended", func() bool { return q.broker.shares.Stats().Sessions == 1 })
 	b := q.worker("b")
 	b.want("", atOnce)
 	a.want("", acknowledging(0, 7, inflight.Accept), noRecords)
@@ -128,13 +128,13 @@ func sharePoisonIsArchivedAlone(q *workQueue) {
 			}
 		}
 		w.disconnect()
-		eventually(q.t, "the release is stored", func() bool { return len(must(q.broker.shares.Explain(q.context(), q.group))) == 0 })
+		testwait.Until(q.t, "the release is stored", func() bool { return len(must(q.broker.shares.Explain(testwait.Context(q.t), q.group))) == 0 })
 	}
 	slices.Sort(accepted)
 	if crashes != 5 || !slices.Equal(accepted, []int64{0, 1, 2, 4, 5, 6, 7}) {
 		q.t.Errorf("accepted %v after %d crashes", accepted, crashes)
 	}
-	wantValue(q.t, q.scrape(), metrics.ShareGroupExhausted, 1, "group", q.group)
+	q.awaitValue(metrics.ShareGroupExhausted, 1, "group", q.group)
 	q.awaitLag(0)
 }
 
@@ -145,7 +145,7 @@ func shareLogStartPassesAcquiredRecords(q *workQueue) {
 	a.want("0-4#1", limitedTo(5))
 	var below kadm.Offsets
 	below.AddOffset(q.topic, 0, 12, -1)
-	must(kadm.NewClient(q.admin).DeleteRecords(q.context(), below))
+	must(kadm.NewClient(q.admin).DeleteRecords(testwait.Context(q.t), below))
 	a.want("12-14#1", acknowledging(0, 2, inflight.Accept), acknowledging(3, 4, inflight.Release))
 	q.awaitLag(3)
 }
@@ -179,14 +179,14 @@ func shareStartsAtTheEnd(q *workQueue) {
 	a := q.worker("a")
 	a.want("", atOnce)
 	a.disconnect()
-	eventually(q.t, "the share partition leaves memory", func() bool { return len(must(q.broker.shares.Explain(q.context(), q.group))) == 0 })
+	testwait.Until(q.t, "the share partition leaves memory", func() bool { return len(must(q.broker.shares.Explain(testwait.Context(q.t), q.group))) == 0 })
 	q.fill(0, 2)
 	q.worker("b").want("5-6#1")
 }
 
 func shareStartsByDuration(q *workQueue) {
 	for _, age := range []time.Duration{3 * time.Hour, 2 * time.Hour, time.Minute} {
-		must(q.admin.ProduceSync(q.context(), &kgo.Record{Topic: q.topic, Timestamp: time.Now().Add(-age)}).First())
+		must(q.admin.ProduceSync(testwait.Context(q.t), &kgo.Record{Topic: q.topic, Timestamp: time.Now().Add(-age)}).First())
 	}
 	q.worker("a").want("2-2#1")
 	q.workQueue(q.topic, "no record is that recent", "share.auto.offset.reset=by_duration:PT1S").worker("a").want("", atOnce)
@@ -219,7 +219,7 @@ func (w *worker) parkedFetch(leader *fixture) (result func() string) {
 	var got string
 	var fetching sync.WaitGroup
 	fetching.Go(func() { got = describeShareFetch(w.fetch()) })
-	eventually(w.t, "the fetch waits", func() bool { return leader.broker.shares.Stats().FetchesWaiting == 1 })
+	testwait.Until(w.t, "the fetch waits", func() bool { return leader.broker.shares.Stats().FetchesWaiting == 1 })
 	return func() string {
 		fetching.Wait()
 		return got
@@ -235,7 +235,7 @@ func shareDeletedTopicEndsTheWait(q *workQueue) {
 		q.t.Fatalf("the append woke the fetch with %q", got)
 	}
 	result = a.parkedFetch(q.fixture)
-	must(kadm.NewClient(q.admin).DeleteTopic(q.context(), q.topic))
+	must(kadm.NewClient(q.admin).DeleteTopic(testwait.Context(q.t), q.topic))
 	if got := result(); got != "UNKNOWN_TOPIC_OR_PARTITION" && got != "NOT_LEADER_OR_FOLLOWER" {
 		q.t.Errorf("the deletion woke the fetch with %q", got)
 	}
@@ -251,12 +251,12 @@ func (q *workQueue) transact(ends ...kgo.TransactionEndTry) (committed []int64) 
 			q.t.Fatal(err)
 		}
 		for range 2 {
-			r := must(c.ProduceSync(q.context(), &kgo.Record{Topic: q.topic, Value: make([]byte, 240)}).First())
+			r := must(c.ProduceSync(testwait.Context(q.t), &kgo.Record{Topic: q.topic, Value: make([]byte, 240)}).First())
 			if end == kgo.TryCommit {
 				committed = append(committed, r.Offset)
 			}
 		}
-		if err := c.EndTransaction(q.context(), end); err != nil {
+		if err := c.EndTransaction(testwait.Context(q.t), end); err != nil {
 			q.t.Fatal(err)
 		}
 	}
@@ -266,7 +266,7 @@ func (q *workQueue) transact(ends ...kgo.TransactionEndTry) (committed []int64) 
 // finish acknowledges the markers that follow the last record, until the lag is 0 at the given end.
 func (w *worker) finish(end kafka.Offset) {
 	w.t.Helper()
-	eventually(w.t, "the start reaches the end", func() bool {
+	testwait.Until(w.t, "the start reaches the end", func() bool {
 		for _, t := range w.fetch(atOnce).Topics {
 			if offsets := dataOffsets(w.t, t.Partitions[0].Records); len(offsets) > 0 {
 				w.t.Fatalf("got %v as well", offsets)
@@ -275,7 +275,7 @@ func (w *worker) finish(end kafka.Offset) {
 				w.want("", acknowledging(a.FirstOffset, a.LastOffset, inflight.Gap), noRecords)
 			}
 		}
-		return must(w.fixture.broker.shares.Explain(w.context(), w.group))[0].Start == end
+		return must(w.fixture.broker.shares.Explain(testwait.Context(w.t), w.group))[0].Start == end
 	})
 	w.awaitLag(0)
 }
@@ -287,8 +287,8 @@ func shareSkipsAbortedRecords(q *workQueue) {
 	if err := open.BeginTransaction(); err != nil {
 		q.t.Fatal(err)
 	}
-	eventually(q.t, "the last marker", func() bool {
-		ends := must(kadm.NewClient(q.admin).ListCommittedOffsets(q.context(), q.topic))
+	testwait.Until(q.t, "the last marker", func() bool {
+		ends := must(kadm.NewClient(q.admin).ListCommittedOffsets(testwait.Context(q.t), q.topic))
 		return ends[q.topic][0].Offset == 18
 	})
 	a := q.worker("a")
@@ -296,18 +296,18 @@ func shareSkipsAbortedRecords(q *workQueue) {
 		q.t.Errorf("got the offsets %v, want %v", got, committed)
 	}
 	a.finish(18)
-	must(open.ProduceSync(q.context(), &kgo.Record{Topic: q.topic}).First())
+	must(open.ProduceSync(testwait.Context(q.t), &kgo.Record{Topic: q.topic}).First())
 	a.want("", atOnce)
 	q.workQueue(q.topic, "uncommitted").worker("a").want("0-18#1")
 }
 
 func shareCrossesCompactedOffsets(q *workQueue) {
 	for _, key := range "axxxbxxxxxcxxxxxxdxyz" {
-		must(q.admin.ProduceSync(q.context(), &kgo.Record{Topic: q.topic, Key: []byte{byte(key)}, Value: make([]byte, 150)}).First())
+		must(q.admin.ProduceSync(testwait.Context(q.t), &kgo.Record{Topic: q.topic, Key: []byte{byte(key)}, Value: make([]byte, 150)}).First())
 	}
 	want := []int64{0, 4, 10, 17, 18, 19, 20}
-	eventually(q.t, "the log is compacted", func() bool {
-		dirs := must(kadm.NewClient(q.admin).DescribeBrokerLogDirs(q.context(), 1, kadm.TopicsSet{q.topic: {0: {}}}))
+	testwait.Until(q.t, "the log is compacted", func() bool {
+		dirs := must(kadm.NewClient(q.admin).DescribeBrokerLogDirs(testwait.Context(q.t), 1, kadm.TopicsSet{q.topic: {0: {}}}))
 		return dirs.Size() < int64(len(want)+1)*220
 	})
 	if got := q.worker("a").drain(len(want)); !slices.Equal(got, want) {
@@ -342,7 +342,7 @@ func TestShareGroupReadsATieredTopicAndOutlastsAnOutage(t *testing.T) {
 	c.createTopic()
 	q := c.broker().workQueue("t", "g", "share.isolation.level=read_committed")
 	committed := q.transact(kgo.TryCommit, kgo.TryAbort, kgo.TryCommit, kgo.TryAbort, kgo.TryAbort, kgo.TryCommit, kgo.TryCommit, kgo.TryAbort)
-	eventually(t, "the older segments are only remote", func() bool { return c.listOffset(kafka.TimestampEarliestLocal) > 12 })
+	testwait.Until(t, "the older segments are only remote", func() bool { return c.listOffset(kafka.TimestampEarliestLocal) > 12 })
 
 	c.store.Inject(func(_ context.Context, r memstore.Request) memstore.Fault {
 		if r.Op == memstore.Get {
@@ -351,7 +351,7 @@ func TestShareGroupReadsATieredTopicAndOutlastsAnOutage(t *testing.T) {
 		return memstore.Fault{}
 	})
 	a := q.worker("a")
-	eventually(t, "the outage is reported", func() bool { return describeShareFetch(a.fetch(atOnce)) == "KAFKA_STORAGE_ERROR" })
+	testwait.Until(t, "the outage is reported", func() bool { return describeShareFetch(a.fetch(atOnce)) == "KAFKA_STORAGE_ERROR" })
 	c.refuse(nil)
 	if got := a.drain(len(committed)); !slices.Equal(got, committed) {
 		t.Errorf("got the offsets %v, want %v", got, committed)
@@ -367,7 +367,7 @@ func TestShareLeaderMovesAfterTheMiddleOfABatchIsAcknowledged(t *testing.T) {
 	first := c.up(1)
 	second := c.up(2)
 	assignment := []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{1, 2}}}
-	c.request(&kmsg.CreateTopicsRequest{TimeoutMillis: 10_000, Topics: []kmsg.CreateTopicsRequestTopic{{
+	c.request(&kmsg.CreateTopicsRequest{TimeoutMillis: limitMillis, Topics: []kmsg.CreateTopicsRequestTopic{{
 		Topic: "t", NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: assignment,
 	}}})
 	q := first.workQueue("t", "g")
@@ -393,7 +393,7 @@ func TestShareLeaderMovesAfterTheMiddleOfABatchIsAcknowledged(t *testing.T) {
 		t.Errorf("the response names the leader %+v at %+v", leader, resp.NodeEndpoints)
 	}
 
-	eventually(t, "the new leader knows", func() bool { return second.partition("t").Leader == 2 })
+	testwait.Until(t, "the new leader knows", func() bool { return second.partition("t").Leader == 2 })
 	b := q.workerAt(second, "b")
 	other := q.workerAt(second, "c")
 	b.want("0-1#1", limitedTo(2))
@@ -401,7 +401,7 @@ func TestShareLeaderMovesAfterTheMiddleOfABatchIsAcknowledged(t *testing.T) {
 	b.want("7-9#1", acknowledging(0, 1, inflight.Accept))
 	other.want("", acknowledging(2, 2, inflight.Accept), acknowledging(6, 6, inflight.Accept), atOnce)
 	b.want("", acknowledging(7, 9, inflight.Accept), atOnce)
-	if r := must(second.broker.shares.Explain(second.context(), "g")); r[0].Start != 10 {
+	if r := must(second.broker.shares.Explain(testwait.Context(t), "g")); r[0].Start != 10 {
 		t.Errorf("%+v", r)
 	}
 }
@@ -415,11 +415,11 @@ func TestShareGroupJoinsWhileTheOffsetsTopicIsPublished(t *testing.T) {
 	before := f.broker.Image()
 	c, _ := f.client()
 	f.findGroup(c, "g")
-	eventually(t, "the coordinator is loaded", func() bool { return f.groupCode(0) == kafka.ErrNone })
+	testwait.Until(t, "the coordinator is loaded", func() bool { return f.groupCode(0) == kafka.ErrNone })
 
 	current := f.broker.image.Swap(before)
 	join := &kmsg.ShareGroupHeartbeatRequest{GroupID: "g", MemberID: "early", SubscribedTopicNames: []string{"t"}}
-	resp := must(join.RequestWith(f.context(), c.SeedBrokers()[0]))
+	resp := must(join.RequestWith(testwait.Context(t), c.SeedBrokers()[0]))
 	f.broker.image.Store(current)
 	if code := kafka.ErrorCode(resp.ErrorCode); code != kafka.ErrNotCoordinator {
 		t.Fatalf("a heartbeat before the image has the offsets topic: %v", code)

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/peer"
 
@@ -20,12 +21,10 @@ func TestRequestsOfStaleOrUnknownBrokersAreLoggedOnce(t *testing.T) {
 		req.BrokerID = broker
 		req.BrokerEpoch = int64(n.broker.brokerEpoch()) - 1
 		req.Topics = []kmsg.AlterPartitionRequestTopic{{TopicID: [16]byte{1}}}
-		resp, err := c.Do(n.context(), req)
+		resp, err := c.Do(testwait.Context(t), req)
 		if err != nil || kafka.ErrorCode(resp.(*kmsg.AlterPartitionResponse).ErrorCode) != kafka.ErrStaleBrokerEpoch {
 			t.Fatalf("broker %d: %+v, %v", broker, resp, err)
 		}
 	}
-	if lines := strings.Count(n.log.String(), "not the registered incarnation"); lines != 2 {
-		t.Errorf("%d log lines, want one for each sender", lines)
-	}
+	testwait.Equal(t, "one log line for each sender", 2, func() int { return strings.Count(n.log.String(), "not the registered incarnation") })
 }

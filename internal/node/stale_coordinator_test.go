@@ -3,6 +3,7 @@ package node
 import (
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -27,7 +28,7 @@ func TestRestartedBrokerCoordinatesNoTransactionsBeforeItIsRegistered(t *testing
 	closeClient()
 
 	coordinatorSeenBy := func(n *fixture) int {
-		eventually(t, "the topic of transactions", func() bool { return n.Image().Topics.ByName(kafka.TransactionStateTopic) != nil })
+		testwait.Until(t, "the topic of transactions", func() bool { return n.Image().Topics.ByName(kafka.TransactionStateTopic) != nil })
 		return int(n.Image().Topics.ByName(kafka.TransactionStateTopic).Partition(0).Leader)
 	}
 	id := coordinatorSeenBy(nodes[2])

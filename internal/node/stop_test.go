@@ -3,6 +3,7 @@ package node
 import (
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/broker/coordinator/group"
 	"barnabas/internal/protocol/kafka"
 
@@ -21,7 +22,7 @@ func TestWhoWaitsIsAnsweredWhenTheNodeStops(t *testing.T) {
 			f.create("t", 1, nil)
 			c, _ := f.client()
 			f.findGroup(c, "g")
-			eventually(t, "groups are served", func() bool { return f.groupCode(0) == kafka.ErrNone })
+			testwait.Until(t, "groups are served", func() bool { return f.groupCode(0) == kafka.ErrNone })
 			type answer struct {
 				resp kmsg.Response
 				err  error
@@ -34,7 +35,7 @@ func TestWhoWaitsIsAnsweredWhenTheNodeStops(t *testing.T) {
 					got <- answer{resp, err}
 				}()
 			}
-			eventually(t, "both wait", func() bool {
+			testwait.Until(t, "both wait", func() bool {
 				groups, _, _ := f.broker.groupCensus()
 				return f.broker.replicas.Stats().FetchesWaiting == 1 && groups[group.CensusKey{Type: "classic", State: "PreparingRebalance"}] == 1
 			})

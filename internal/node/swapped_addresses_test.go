@@ -7,6 +7,7 @@ import (
 	"sync"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/protocol/peer"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -47,7 +48,7 @@ func (d *staleDNS) rotate(addresses map[int]string) {
 func (d *staleDNS) correctOnceUsed(t *testing.T, addresses map[int]string) {
 	t.Helper()
 	for address := range maps.Values(addresses) {
-		eventually(t, address+" misleads a node", func() bool {
+		testwait.Until(t, address+" misleads a node", func() bool {
 			d.mu.Lock()
 			defer d.mu.Unlock()
 			return d.misled[address]
@@ -80,11 +81,11 @@ func TestAClusterOnSwappedAddressesRecoversOnceDNSIsRight(t *testing.T) {
 	}
 
 	client, _ := nodes[1].client(kgo.DefaultProduceTopic("t"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
-	if _, err := kadm.NewClient(client).CreateTopic(nodes[1].context(), 3, 3, nil, "t"); err != nil {
+	if _, err := kadm.NewClient(client).CreateTopic(testwait.Context(t), 3, 3, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
 	dns.correctOnceUsed(t, p.clients)
-	if err := client.ProduceSync(nodes[1].context(), &kgo.Record{Partition: 0}, &kgo.Record{Partition: 1}, &kgo.Record{Partition: 2}).FirstErr(); err != nil {
+	if err := client.ProduceSync(testwait.Context(t), &kgo.Record{Partition: 0}, &kgo.Record{Partition: 1}, &kgo.Record{Partition: 2}).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
 }

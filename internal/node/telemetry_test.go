@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/node/metrics"
 )
 
@@ -31,13 +32,13 @@ func (n *fixture) pushTelemetry(id [16]byte) *kmsg.GetTelemetrySubscriptionsResp
 	defer done()
 	get := kmsg.NewPtrGetTelemetrySubscriptionsRequest()
 	get.ClientInstanceID = id
-	asked, err := get.RequestWith(n.context(), cl)
+	asked, err := get.RequestWith(testwait.Context(n.t), cl)
 	if err != nil || asked.ErrorCode != 0 {
 		n.t.Fatal(err, asked)
 	}
 	push := kmsg.NewPtrPushTelemetryRequest()
 	push.ClientInstanceID, push.SubscriptionID, push.Metrics = asked.ClientInstanceID, asked.SubscriptionID, gaugeOf42(n.t)
-	taken, err := push.RequestWith(n.context(), cl)
+	taken, err := push.RequestWith(testwait.Context(n.t), cl)
 	if err != nil || taken.ErrorCode != 0 {
 		n.t.Fatal(err, taken)
 	}
@@ -61,14 +62,13 @@ func TestClientsAreAskedForWhatIsConfigured(t *testing.T) {
 		resource.Configs = append(resource.Configs, config)
 	}
 	req.Resources = append(req.Resources, resource)
-	resp, err := req.RequestWith(n.context(), cl)
+	resp, err := req.RequestWith(testwait.Context(t), cl)
 	if err != nil || resp.Resources[0].ErrorCode != 0 {
 		t.Fatal(err, resp)
 	}
 	if asked := n.pushTelemetry(id); fmt.Sprint(asked.RequestedMetrics) != "[m org.apache.kafka.]" || asked.PushIntervalMillis != 1000 {
 		t.Errorf("with a configuration %+v", asked)
 	}
-	families := n.scrape()
-	wantValue(t, families, metrics.TelemetryValue, 42, "metric", "m")
-	wantValue(t, families, metrics.TelemetryPushes, 2)
+	n.awaitValue(metrics.TelemetryValue, 42, "metric", "m")
+	n.awaitValue(metrics.TelemetryPushes, 2)
 }

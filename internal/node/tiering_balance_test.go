@@ -3,6 +3,7 @@ package node
 import (
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/remotelog"
 )
 
@@ -19,5 +20,5 @@ func TestAnAbsentBrokerDelaysTheRemoteMetadataTopicOnlyUntilATopicIsTiered(t *te
 		t.Fatal("the topic was created without broker 4")
 	}
 	c.createTopic()
-	eventually(t, "the metadata topic exists", exists)
+	testwait.Until(t, "the metadata topic exists", exists)
 }

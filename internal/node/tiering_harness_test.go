@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/objectstore"
 	"barnabas/internal/objectstore/memstore"
 	"barnabas/internal/protocol/kafka"
@@ -59,7 +60,7 @@ func tieredBrokers(t *testing.T, settings ...string) *tieredCluster {
 	c := newTieredCluster(newPlan(t, 1, "controller", "broker", "broker", "broker"), settings)
 	c.up(1)
 	c.up(4)
-	eventually(t, "the metadata topic exists", func() bool { return c.nodes[4].Image().Topics.ByName(remotelog.MetadataTopic) != nil })
+	testwait.Until(t, "the metadata topic exists", func() bool { return c.nodes[4].Image().Topics.ByName(remotelog.MetadataTopic) != nil })
 	c.up(2)
 	c.up(3)
 	return c
@@ -121,7 +122,7 @@ func (c *tieredCluster) request(req kmsg.Request) kmsg.Response {
 	c.t.Helper()
 	client, done := c.broker().client(quickRetries()...)
 	defer done()
-	resp, err := client.Request(c.broker().context(), req)
+	resp, err := client.Request(testwait.Context(c.t), req)
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -156,7 +157,7 @@ func (c *tieredCluster) admin(do func(context.Context, *kadm.Client) error) {
 	c.t.Helper()
 	client, done := c.broker().client(quickRetries()...)
 	defer done()
-	if err := do(c.broker().context(), kadm.NewClient(client)); err != nil {
+	if err := do(testwait.Context(c.t), kadm.NewClient(client)); err != nil {
 		c.t.Fatal(err)
 	}
 }
@@ -209,7 +210,7 @@ func (c *tieredCluster) write(n int) {
 		if c.sameKey != nil && c.sameKey(len(c.values)) {
 			r.Key = []byte("x")
 		}
-		if err := client.ProduceSync(c.broker().context(), r).FirstErr(); err != nil || r.Offset != int64(len(c.values)) {
+		if err := client.ProduceSync(testwait.Context(c.t), r).FirstErr(); err != nil || r.Offset != int64(len(c.values)) {
 			c.t.Fatalf("record %d got offset %d: %v", len(c.values), r.Offset, err)
 		}
 		c.values = append(c.values, value)
@@ -223,7 +224,7 @@ func (c *tieredCluster) read(from int64) {
 		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"t": {0: kgo.NewOffset().At(from)}}),
 		kgo.ConsumeResetOffset(kgo.NoResetOffset()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))...)
 	defer done()
-	ctx := c.broker().context()
+	ctx := testwait.Context(c.t)
 	for next := from; next < int64(len(c.values)); {
 		fetches := client.PollFetches(ctx)
 		if err := fetches.Err(); err != nil {
@@ -266,29 +267,29 @@ func (c *tieredCluster) localSegments(id int) (n int) {
 func (c *tieredCluster) awaitTiered(ids ...int) {
 	c.t.Helper()
 	for _, id := range ids {
-		eventually(c.t, fmt.Sprint("broker ", id, " has deleted its older segments"), func() bool { return c.localSegments(id) <= 2 })
+		testwait.Until(c.t, fmt.Sprint("broker ", id, " has deleted its older segments"), func() bool { return c.localSegments(id) <= 2 })
 	}
 	c.awaitUploads()
 }
 
 func (c *tieredCluster) awaitUploads() {
 	c.t.Helper()
-	eventually(c.t, "the sealed segments are uploaded", func() bool { return c.listOffset(kafka.TimestampLatestTiered) >= int64(len(c.values)-4) })
+	testwait.Until(c.t, "the sealed segments are uploaded", func() bool { return c.listOffset(kafka.TimestampLatestTiered) >= int64(len(c.values)-4) })
 }
 
 func (c *tieredCluster) awaitLeader(id kafka.BrokerID) {
 	c.t.Helper()
-	eventually(c.t, fmt.Sprint("broker ", id, " leads"), func() bool { return c.broker().partition("t").Leader == id })
+	testwait.Until(c.t, fmt.Sprint("broker ", id, " leads"), func() bool { return c.broker().partition("t").Leader == id })
 }
 
 func (c *tieredCluster) awaitISR(size int) {
 	c.t.Helper()
-	eventually(c.t, fmt.Sprint("the ISR has ", size, " replicas"), func() bool { return len(c.broker().partition("t").ISR) == size })
+	testwait.Until(c.t, fmt.Sprint("the ISR has ", size, " replicas"), func() bool { return len(c.broker().partition("t").ISR) == size })
 }
 
 func (c *tieredCluster) awaitLog(id int, text string) {
 	c.t.Helper()
-	eventually(c.t, "the log has "+text, func() bool { return strings.Contains(c.nodes[id].log.String(), text) })
+	c.nodes[id].log.Await(c.t, text)
 }
 
 // metric returns a metric without labels.
@@ -321,7 +322,7 @@ func (c *tieredCluster) recorded() (segments []remotelog.Segment, end int64) {
 	defer done()
 	replayed := catalog.New()
 	for next := int64(0); next < end; {
-		fetches := client.PollFetches(c.broker().context())
+		fetches := client.PollFetches(testwait.Context(c.t))
 		if err := fetches.Err(); err != nil {
 			c.t.Fatal(err)
 		}
@@ -339,7 +340,7 @@ func (c *tieredCluster) recorded() (segments []remotelog.Segment, end int64) {
 // awaitAgreement waits until all recorded segments are finished, and the store has exactly their objects.
 func (c *tieredCluster) awaitAgreement() (segments []remotelog.Segment) {
 	c.t.Helper()
-	eventually(c.t, "the store and the metadata agree", func() bool {
+	testwait.Until(c.t, "the store and the metadata agree", func() bool {
 		segments, _ = c.recorded()
 		var want []string
 		for _, s := range segments {
@@ -376,7 +377,7 @@ func (c *tieredCluster) hangAt(op memstore.Op, suffix bucket.Suffix, result mems
 		<-ctx.Done()
 		return memstore.Fault{Err: ctx.Err(), Applied: result.Applied}
 	})
-	return func() { eventually(c.t, fmt.Sprint(op, " of ", suffix), reached.Load) }
+	return func() { testwait.Until(c.t, fmt.Sprint(op, " of ", suffix), reached.Load) }
 }
 
 func quickRetries() []kgo.Opt {

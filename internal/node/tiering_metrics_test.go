@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/node/metrics"
 )
 
@@ -20,7 +21,7 @@ func TestTieredBrokerReportsEveryMetricOfTiering(t *testing.T) {
 	c.write(30)
 	c.awaitTiered(1)
 	c.read(0)
-	eventually(t, "the topic's uploads are counted", func() bool { return sum(c.nodes[1].scrape()["barnabas_topic_remote_upload_bytes_total"]) > 0 })
+	testwait.Until(t, "the topic's uploads are counted", func() bool { return sum(c.nodes[1].scrape()["barnabas_topic_remote_upload_bytes_total"]) > 0 })
 	families := c.nodes[1].scrape()
 	for _, m := range metrics.Table() {
 		switch family := families[m.Name]; {
@@ -39,15 +40,15 @@ func TestRecordsThatAreNotUploadedAreCountedWithTheirAge(t *testing.T) {
 	c := tieredNode(t)
 	c.createTopic("internal.segment.bytes=1048576", "local.retention.ms=-2", "local.retention.bytes=-2")
 	c.write(30)
-	eventually(t, "the records are counted", func() bool {
+	testwait.Until(t, "the records are counted", func() bool {
 		c.nodes[1].broker.watcher.ObserveUploads()
 		return c.metric(1, "barnabas_remote_unuploaded_offsets") == 30
 	})
 	for _, name := range []string{"barnabas_remote_unuploaded_age_seconds", "barnabas_topic_remote_unuploaded_age_seconds"} {
-		eventually(t, name+" grows", func() bool { return sum(c.nodes[1].scrape()[name]) > 0 })
+		testwait.Until(t, name+" grows", func() bool { return sum(c.nodes[1].scrape()[name]) > 0 })
 	}
 	c.alter("local.retention.ms=1")
-	eventually(t, "everything is uploaded", func() bool {
+	testwait.Until(t, "everything is uploaded", func() bool {
 		c.nodes[1].broker.watcher.ObserveUploads()
 		return c.metric(1, "barnabas_remote_unuploaded_offsets") == 0 && c.metric(1, "barnabas_remote_unuploaded_age_seconds") == 0
 	})

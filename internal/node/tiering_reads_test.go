@@ -5,6 +5,7 @@ import (
 	"sync"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/objectstore/memstore"
 	"barnabas/internal/protocol/kafka"
 
@@ -28,7 +29,7 @@ func TestRemoteReadsAndSearchesOutlastAnOutage(t *testing.T) {
 		}}}
 		client, done := c.broker().client()
 		defer done()
-		return must(req.RequestWith(c.broker().context(), client.Broker(1))).Topics[0].Partitions
+		return must(req.RequestWith(testwait.Context(t), client.Broker(1))).Topics[0].Partitions
 	}
 	got := search(50)
 	if kafka.ErrorCode(got[0].ErrorCode) != kafka.ErrUnknownTopicOrPartition || kafka.ErrorCode(got[1].ErrorCode) != kafka.ErrRequestTimedOut {
@@ -39,11 +40,11 @@ func TestRemoteReadsAndSearchesOutlastAnOutage(t *testing.T) {
 	failed := c.metric(1, "barnabas_remote_read_errors_total")
 	clients.Go(func() { c.read(0) })
 	clients.Go(func() {
-		if got := search(30000)[1]; got.ErrorCode != 0 || got.Offset != 0 || got.Timestamp <= 0 {
+		if got := search(limitMillis)[1]; got.ErrorCode != 0 || got.Offset != 0 || got.Timestamp <= 0 {
 			t.Errorf("after the outage: %+v", got)
 		}
 	})
-	eventually(t, "more downloads fail", func() bool { return c.metric(1, "barnabas_remote_read_errors_total") >= failed+2 })
+	testwait.Until(t, "more downloads fail", func() bool { return c.metric(1, "barnabas_remote_read_errors_total") >= failed+2 })
 	c.store.Inject(nil)
 	clients.Wait()
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/objectstore"
 	"barnabas/internal/objectstore/memstore"
 	"barnabas/internal/protocol/kafka"
@@ -39,7 +40,7 @@ func TestTieredTopicIsUploadedReadExpiredAndDeleted(t *testing.T) {
 	for _, s := range segments {
 		size += float64(s.Size)
 	}
-	eventually(t, "the metrics have the size", func() bool {
+	testwait.Until(t, "the metrics have the size", func() bool {
 		return c.metric(1, "barnabas_remote_size_bytes") >= size && c.metric(1, "kafka_server_brokertopicmetrics_remotecopybytes_total") >= size
 	})
 
@@ -47,10 +48,10 @@ func TestTieredTopicIsUploadedReadExpiredAndDeleted(t *testing.T) {
 	c.up(1)
 	c.read(0)
 	c.deleteRecords("t", 7)
-	eventually(t, "the segments below the log start are gone", func() bool { return c.awaitAgreement()[0].Start == 6 })
+	testwait.Until(t, "the segments below the log start are gone", func() bool { return c.awaitAgreement()[0].Start == 6 })
 	c.read(7)
 	c.deleteTopic("t")
-	eventually(t, "the objects are gone", func() bool { return len(c.awaitAgreement()) == 0 })
+	testwait.Until(t, "the objects are gone", func() bool { return len(c.awaitAgreement()) == 0 })
 }
 
 // KAFKA-19425 and Aiven 596: uploads stop silently, and the disk fills.
@@ -60,7 +61,7 @@ func TestDeniedWritesAreReportedOnceAndRecover(t *testing.T) {
 	c.createTopic()
 	c.refuse(objectstore.ErrCredentials, memstore.Put)
 	c.write(10)
-	eventually(t, "the lag shows", func() bool {
+	testwait.Until(t, "the lag shows", func() bool {
 		return c.metric(1, "kafka_server_brokertopicmetrics_remotecopyerrors_total") > 5 && c.metric(1, failingMetric) == 1 &&
 			c.metric(1, "kafka_server_brokertopicmetrics_remotecopylagsegments") == 3 && c.metric(1, "barnabas_remote_upload_lag_seconds") > 0
 	})
@@ -92,7 +93,7 @@ func TestHangingStoreBlocksNeitherClientsNorShutdown(t *testing.T) {
 	c.write(6)
 	c.read(0)
 	c.alter("retention.ms=-1")
-	eventually(t, "the lag grows", func() bool { return c.metric(1, "kafka_server_brokertopicmetrics_remotecopylagsegments") == 3 })
+	testwait.Until(t, "the lag grows", func() bool { return c.metric(1, "kafka_server_brokertopicmetrics_remotecopylagsegments") == 3 })
 	log := c.broker().log
 	c.down(1)
 	if strings.Contains(log.String(), "is abandoned") {
@@ -110,7 +111,7 @@ func TestTopicDeletedDuringAnOutageLosesItsObjects(t *testing.T) {
 	c.refuse(objectstore.ErrNoBucket, memstore.Get, memstore.Put, memstore.Delete)
 	c.deleteTopic("t")
 	// After a snapshot of the metadata log, only the broker's file knows of the deletion.
-	eventually(t, "the deletion is saved", func() bool {
+	testwait.Until(t, "the deletion is saved", func() bool {
 		_, err := os.Stat(filepath.Join(c.dirs[1], "remote-topics-deleted"))
 		return err == nil
 	})
@@ -118,14 +119,14 @@ func TestTopicDeletedDuringAnOutageLosesItsObjects(t *testing.T) {
 	c.kill(1)
 	c.store.Inject(nil)
 	c.up(1)
-	eventually(t, "the objects are gone", func() bool { return len(c.awaitAgreement()) == 0 })
+	testwait.Until(t, "the objects are gone", func() bool { return len(c.awaitAgreement()) == 0 })
 }
 
 // snapshotMetadata returns once a node has a snapshot of its current image.
 func (c *tieredCluster) snapshotMetadata(id int) {
 	n := c.nodes[id]
 	offset := n.Image().Position.Offset
-	eventually(c.t, "a snapshot is written", func() bool {
+	testwait.Until(c.t, "a snapshot is written", func() bool {
 		n.loader.RequestSnapshot("a test")
 		names := must(filepath.Glob(filepath.Join(c.dirs[id], "__cluster_metadata-0", "*.checkpoint")))
 		return len(names) > 0 && filepath.Base(slices.Max(names)) > fmt.Sprintf("%020d-z", offset)
@@ -143,7 +144,7 @@ func TestSegmentsOfAnUnknownTopicAreReportedAndKept(t *testing.T) {
 	s.State = remotelog.CopyStarted
 	s.EventTimestamp = 1
 	c.writeMetadata(must(catalog.EncodeSegment(s)))
-	eventually(t, "the topic is reported", func() bool { return c.metric(1, "barnabas_remote_unknown_topics") == 1 })
+	testwait.Until(t, "the topic is reported", func() bool { return c.metric(1, "barnabas_remote_unknown_topics") == 1 })
 	c.awaitLog(1, s.Partition.ID.String())
 	if segments, _ := c.recorded(); !slices.ContainsFunc(segments, func(r remotelog.Segment) bool { return r.Partition == s.Partition && r.State == s.State }) {
 		t.Error("the segment was swept")
@@ -154,7 +155,7 @@ func (c *tieredCluster) writeMetadata(value []byte) {
 	c.t.Helper()
 	client, done := c.broker().client()
 	defer done()
-	if err := client.ProduceSync(c.broker().context(), &kgo.Record{Topic: remotelog.MetadataTopic, Value: value}).FirstErr(); err != nil {
+	if err := client.ProduceSync(testwait.Context(c.t), &kgo.Record{Topic: remotelog.MetadataTopic, Value: value}).FirstErr(); err != nil {
 		c.t.Fatal(err)
 	}
 }
@@ -171,7 +172,7 @@ func TestDeleteOnDisableContinuesAfterTieringIsTurnedOnAgain(t *testing.T) {
 	old := c.objects()
 	c.refuse(errors.New("no route"), memstore.Delete)
 	c.alter("remote.storage.enable=false", "remote.log.delete.on.disable=true")
-	eventually(t, "the deletion has begun", func() bool { return c.metric(1, "kafka_server_brokertopicmetrics_remotedeleteerrors_total") > 0 })
+	testwait.Until(t, "the deletion has begun", func() bool { return c.metric(1, "kafka_server_brokertopicmetrics_remotedeleteerrors_total") > 0 })
 	logStart := c.listOffset(kafka.TimestampEarliest)
 	if logStart != 6 {
 		t.Fatalf("the log start is %d", logStart)
@@ -192,7 +193,7 @@ func TestLostMetadataStopsDeletionsUntilItIsAccepted(t *testing.T) {
 		t.Run(loss, func(t *testing.T) {
 			t.Parallel()
 			c := tieredNode(t)
-			eventually(t, "the metadata topic exists", func() bool { return c.broker().Image().Topics.ByName(remotelog.MetadataTopic) != nil })
+			testwait.Until(t, "the metadata topic exists", func() bool { return c.broker().Image().Topics.ByName(remotelog.MetadataTopic) != nil })
 			c.writeMetadata([]byte("junk"))
 			if loss != "cannot be read" {
 				c.deleteRecords(remotelog.MetadataTopic, 1)
@@ -213,7 +214,7 @@ func TestLostMetadataStopsDeletionsUntilItIsAccepted(t *testing.T) {
 			c.down(1)
 			c.up(1, "barnabas.remote.log.metadata.accepted.losses=0:1")
 			c.awaitTiered(1)
-			eventually(t, "the first segment is deleted", func() bool { return len(c.objects()) == 12 })
+			testwait.Until(t, "the first segment is deleted", func() bool { return len(c.objects()) == 12 })
 			c.read(3)
 		})
 	}
@@ -235,7 +236,7 @@ func TestCopyOfAClusterDoesNotTouchTheStore(t *testing.T) {
 	c.write(10)
 	c.awaitTiered(1)
 	progress := "p/_clusters/" + c.broker().Image().Topics.ByName(remotelog.MetadataTopic).ID.String() + ".json"
-	eventually(t, "the progress is recorded", func() bool {
+	testwait.Until(t, "the progress is recorded", func() bool {
 		_, end := c.recorded()
 		data, _ := c.store.Object(progress)
 		return strings.Contains(string(data), fmt.Sprintf(`{"0":%d}`, end))
@@ -249,7 +250,7 @@ func TestCopyOfAClusterDoesNotTouchTheStore(t *testing.T) {
 	c.write(6)
 	c.deleteRecords("t", 6)
 	c.awaitLog(1, progress)
-	eventually(t, "uploads and deletions are held back", func() bool {
+	testwait.Until(t, "uploads and deletions are held back", func() bool {
 		return c.metric(1, "kafka_server_brokertopicmetrics_remotedeleteerrors_total") > 0 && c.metric(1, "kafka_server_brokertopicmetrics_remotecopyerrors_total") > 0
 	})
 	if !slices.Equal(objects, c.objects()) {
@@ -267,7 +268,7 @@ func TestMissingRootIsAnErrorAndIsNotCreated(t *testing.T) {
 	c.createTopic()
 	c.write(10)
 	c.awaitLog(1, "create the directory "+root)
-	eventually(t, "the upload fails", func() bool { return c.metric(1, failingMetric) == 1 })
+	testwait.Until(t, "the upload fails", func() bool { return c.metric(1, failingMetric) == 1 })
 	if _, err := os.Stat(root); !errors.Is(err, fs.ErrNotExist) {
 		t.Fatalf("the root was created: %v", err)
 	}
@@ -276,7 +277,7 @@ func TestMissingRootIsAnErrorAndIsNotCreated(t *testing.T) {
 	}
 	c.awaitTiered(1)
 	c.read(0)
-	eventually(t, "the marker is written", func() bool {
+	testwait.Until(t, "the marker is written", func() bool {
 		_, err := os.Stat(filepath.Join(root, "p", "_clusters", c.broker().ClusterID()))
 		return err == nil
 	})
@@ -289,8 +290,9 @@ func TestTooFewBrokersForTheMetadataTopicDoNotStopProducers(t *testing.T) {
 	c.write(7)
 	c.read(0)
 	c.awaitLog(1, "until the cluster has 3 brokers")
-	if unready := c.metric(1, "barnabas_remote_catalog_unready_partitions"); unready != 1 || strings.Count(c.broker().log.String(), "level=ERROR") != 1 {
-		t.Errorf("%v partitions are not ready, and the log must have one error", unready)
+	testwait.Equal(t, "the unready partitions", 1, func() float64 { return c.metric(1, "barnabas_remote_catalog_unready_partitions") })
+	if n := strings.Count(c.broker().log.String(), "level=ERROR"); n != 1 {
+		t.Errorf("the log has %d errors, want one", n)
 	}
 }
 
@@ -299,7 +301,7 @@ func TestCopyQuotaPacesUploadsAndCanBeRaised(t *testing.T) {
 	c := tieredNode(t, "remote.log.manager.copy.max.bytes.per.second=1")
 	c.createTopic()
 	c.write(10)
-	eventually(t, "the second upload waits", func() bool {
+	testwait.Until(t, "the second upload waits", func() bool {
 		return c.metric(1, "kafka_server_brokertopicmetrics_remotecopyrequests_total") >= 2
 	})
 	if uploaded := c.listOffset(kafka.TimestampLatestTiered); uploaded != 2 {

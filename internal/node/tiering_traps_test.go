@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"barnabas/internal/base/chans"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/objectstore/memstore"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/remotelog"
@@ -32,7 +33,7 @@ func TestTrapFailoverBelowRetentionBytes(t *testing.T) {
 	c.awaitAgreement()
 	c.read(0)
 	c.write(6)
-	eventually(t, "retention applies", func() bool { return c.listOffset(kafka.TimestampEarliest) == 3 })
+	testwait.Until(t, "retention applies", func() bool { return c.listOffset(kafka.TimestampEarliest) == 3 })
 	c.read(3)
 }
 
@@ -59,13 +60,13 @@ func TestTrapOverlappingSegments(t *testing.T) {
 	}
 	c.read(0)
 	c.deleteRecords("t", 10)
-	eventually(t, "the old leader's segments are gone", func() bool { return c.awaitAgreement()[0].Broker == 3 })
+	testwait.Until(t, "the old leader's segments are gone", func() bool { return c.awaitAgreement()[0].Broker == 3 })
 	c.read(10)
 	c.up(2)
 	c.awaitISR(2)
 	c.kill(3)
 	c.awaitLeader(2)
-	eventually(t, "the log start is kept", func() bool { return c.listOffset(kafka.TimestampEarliest) == 10 })
+	testwait.Until(t, "the log start is kept", func() bool { return c.listOffset(kafka.TimestampEarliest) == 10 })
 	c.read(10)
 }
 
@@ -124,14 +125,14 @@ func TestTrapWipedBrokerKnowsAnOpenTransaction(t *testing.T) {
 	c.createTopic()
 	c.write(1)
 	producer, _ := c.nodes[4].client(append(quickRetries(), kgo.TransactionalID("x"), kgo.ProducerBatchCompression(kgo.NoCompression()))...)
-	ctx := c.nodes[4].context()
+	ctx := testwait.Context(t)
 	noError(t, producer.BeginTransaction())
 	noError(t, producer.ProduceSync(ctx, &kgo.Record{Topic: "t", Value: make([]byte, 241)}).FirstErr())
 	c.values = append(c.values, "")
 	c.write(12)
 	noError(t, producer.EndTransaction(ctx, kgo.TryAbort))
 	c.values = append(c.values, "")
-	eventually(t, "the marker is written", func() bool { return c.listOffset(kafka.TimestampLatest) == 15 })
+	testwait.Until(t, "the marker is written", func() bool { return c.listOffset(kafka.TimestampLatest) == 15 })
 	c.write(2)
 	c.awaitTiered(2)
 	if local := c.listOffset(kafka.TimestampEarliestLocal); local <= 1 || local > 14 {
@@ -164,18 +165,17 @@ func TestTrapDelayedMetadataTopic(t *testing.T) {
 	c.write(9)
 	c.read(12)
 	const rebuilds = "kafka_server_brokertopicmetrics_buildremotelogauxstate"
-	eventually(t, "a failed rebuild is counted", func() bool { return c.metric(3, rebuilds+"errors_total") > 0 })
+	testwait.Until(t, "a failed rebuild is counted", func() bool { return c.metric(3, rebuilds+"errors_total") > 0 })
 	if code := c.nodes[2].fetchOnce("t", 0); code == kafka.ErrOffsetOutOfRange || c.listOffset(kafka.TimestampEarliest) != 0 {
 		t.Fatalf("a remote read gets %v, and the log start is %d", code, c.listOffset(kafka.TimestampEarliest))
 	}
-	if c.metric(2, "barnabas_remote_catalog_unready_partitions") != 1 || c.localSegments(2) != 5 {
-		t.Fatalf("the leader must be unready and keep its segments, and has %d", c.localSegments(2))
+	testwait.Equal(t, "the leader's unready partitions", 1, func() float64 { return c.metric(2, "barnabas_remote_catalog_unready_partitions") })
+	if c.localSegments(2) != 5 {
+		t.Fatalf("the leader must keep its segments, and has %d", c.localSegments(2))
 	}
 	c.up(4)
 	c.awaitISR(2)
-	if failed, all := c.metric(3, rebuilds+"errors_total"), c.metric(3, rebuilds+"requests_total"); all <= failed {
-		t.Fatalf("%v of %v rebuilds count as failed, but one has succeeded", failed, all)
-	}
+	testwait.Until(t, "a rebuild counts as successful", func() bool { return c.metric(3, rebuilds+"requests_total") > c.metric(3, rebuilds+"errors_total") })
 	c.awaitTiered(2, 3)
 	c.kill(2)
 	c.awaitLeader(3)
@@ -195,7 +195,7 @@ func TestTrapTopicDeletedWhileItsBrokersAreDown(t *testing.T) {
 		t.Fatalf("the objects are %q", c.objects())
 	}
 	c.up(4)
-	eventually(t, "the objects are gone", func() bool { return len(c.awaitAgreement()) == 0 })
+	testwait.Until(t, "the objects are gone", func() bool { return len(c.awaitAgreement()) == 0 })
 }
 
 // KAFKA-15388: a topic that was once compacted has gaps at the ends of its segments.
@@ -204,7 +204,7 @@ func TestTrapOnceCompactedTopic(t *testing.T) {
 	c.createTopic("remote.storage.enable=false", "cleanup.policy=compact", "min.cleanable.dirty.ratio=0")
 	c.sameKey = func(offset int) bool { return offset%3 == 2 && offset <= 20 }
 	c.write(22)
-	eventually(t, "the log is compacted", func() bool { return c.nodes[2].broker.replicas.TopicStats()[0].Partitions[0].Bytes < 5200 })
+	testwait.Until(t, "the log is compacted", func() bool { return c.nodes[2].broker.replicas.TopicStats()[0].Partitions[0].Bytes < 5200 })
 	for offset := 2; offset < 20; offset += 3 {
 		c.values[offset] = ""
 	}
@@ -240,12 +240,12 @@ func TestTrapMoveDuringUploads(t *testing.T) {
 		return memstore.Fault{Err: ctx.Err()}
 	})
 	c.write(9)
-	eventually(t, "an upload has begun", func() bool { return len(uploading) > 0 })
+	testwait.Until(t, "an upload has begun", func() bool { return len(uploading) > 0 })
 	c.admin(func(ctx context.Context, a *kadm.Client) error {
 		_, err := a.AlterBrokerReplicaLogDirs(ctx, 2, kadm.AlterReplicaLogDirsReq{dirs[target]: {"t": {0: {}}}})
 		return err
 	})
-	eventually(t, "the replica has moved", func() bool { return replicas.DirOf(kafka.TopicPartition{Topic: "t"}) == target })
+	testwait.Until(t, "the replica has moved", func() bool { return replicas.DirOf(kafka.TopicPartition{Topic: "t"}) == target })
 	close(moved)
 	c.write(9)
 	c.awaitTiered(2)
@@ -268,7 +268,7 @@ func TestTrapLeaderWithAWrongPrefix(t *testing.T) {
 	c.awaitLeader(3)
 	c.write(3)
 	c.read(0)
-	eventually(t, "the upload is held back", func() bool { return c.metric(3, "kafka_server_brokertopicmetrics_remotecopyerrors_total") > 0 })
+	testwait.Until(t, "the upload is held back", func() bool { return c.metric(3, "kafka_server_brokertopicmetrics_remotecopyerrors_total") > 0 })
 	for _, key := range c.objects() {
 		name, misplaced := strings.CutPrefix(key, "typo/")
 		if !misplaced {
@@ -300,7 +300,7 @@ func TestTrapTruncatedMetadataTopic(t *testing.T) {
 	c.read(0)
 	c.deleteRecords("t", 6)
 	c.write(9)
-	eventually(t, "the partition is reported", func() bool { return c.metric(2, failingMetric) == 1 && c.metric(3, failingMetric) == 1 })
+	testwait.Until(t, "the partition is reported", func() bool { return c.metric(2, failingMetric) == 1 && c.metric(3, failingMetric) == 1 })
 	if local := c.localSegments(2); local != 5 || slices.ContainsFunc(objects, func(key string) bool { return !slices.Contains(c.objects(), key) }) {
 		t.Errorf("%d local segments and the objects %q are left", local, c.objects())
 	}

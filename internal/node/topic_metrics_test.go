@@ -1,13 +1,17 @@
 package node
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/broker/replica"
 	"barnabas/internal/node/metrics"
 	"barnabas/internal/protocol/kafka"
+
+	dto "github.com/prometheus/client_model/go"
 )
 
 const strimziPage = "/metrics?names=strimzi"
@@ -26,23 +30,27 @@ func TestMetricsByTopic(t *testing.T) {
 		t.Fatalf("a batch above the limit: %v", code)
 	}
 
-	page := n.scrape()
-	wantValue(t, page, metrics.TopicMessagesIn, 30, "topic", "read")
-	wantValue(t, page, metrics.TopicMessagesIn, 7, "topic", "unread")
-	wantValue(t, page, metrics.TopicBytesOut, 0, "topic", "unread")
-	wantValue(t, page, metrics.TopicProduces, 1, "topic", "refusing")
-	wantValue(t, page, metrics.TopicFailedProduces, 1)
-	wantValue(t, page, metrics.TopicFailedFetches, 0)
-	written := sum(page["barnabas_topic_bytes_in_total"], "topic", "read")
-	wantValue(t, page, metrics.TopicSize, written, "topic", "read")
-	if read := sum(page["barnabas_topic_bytes_out_total"], "topic", "read"); written == 0 || read < written {
-		t.Errorf("%v bytes were written and %v read", written, read)
-	}
-	if sum(page["barnabas_topic_fetch_requests_total"], "topic", "read") == 0 {
-		t.Error("no fetch was counted")
-	}
+	n.awaitValue(metrics.TopicMessagesIn, 30, "topic", "read")
+	n.awaitValue(metrics.TopicMessagesIn, 7, "topic", "unread")
+	n.awaitValue(metrics.TopicProduces, 1, "topic", "refusing")
+	n.awaitValue(metrics.TopicFailedProduces, 1)
 	// A sum over the node's total must not count a record twice.
-	wantValue(t, page, metrics.MessagesIn, 37)
+	n.awaitValue(metrics.MessagesIn, 37)
+	var page map[string]*dto.MetricFamily
+	var written float64
+	testwait.NoError(t, "the bytes and fetches to be counted", func() error {
+		page = n.scrape()
+		written = sum(page["barnabas_topic_bytes_in_total"], "topic", "read")
+		read := sum(page["barnabas_topic_bytes_out_total"], "topic", "read")
+		fetches := sum(page["barnabas_topic_fetch_requests_total"], "topic", "read")
+		if written == 0 || read < written || fetches == 0 {
+			return fmt.Errorf("%v bytes were written, and %v read in %v fetches", written, read, fetches)
+		}
+		return nil
+	})
+	wantValue(t, page, metrics.TopicBytesOut, 0, "topic", "unread")
+	wantValue(t, page, metrics.TopicFailedFetches, 0)
+	wantValue(t, page, metrics.TopicSize, written, "topic", "read")
 
 	page = n.scrapeAt(strimziPage)
 	wantValue(t, page, metrics.MessagesIn, 30, "topic", "read")
@@ -63,46 +71,53 @@ func TestMetricsByTopic(t *testing.T) {
 func TestReplicatedTopicIsCountedOnce(t *testing.T) {
 	t.Parallel()
 	nodes := newPlan(t, 1, combined, "broker").start(1, 2)
-	if _, err := nodes[1].adminClient().CreateTopic(nodes[1].context(), 2, 2, map[string]*string{"min.insync.replicas": new("2")}, "t"); err != nil {
+	if _, err := nodes[1].adminClient().CreateTopic(testwait.Context(t), 2, 2, map[string]*string{"min.insync.replicas": new("2")}, "t"); err != nil {
 		t.Fatal(err)
 	}
 	nodes[1].produce("t", 0, 10)
-	totals := map[string]float64{}
-	for _, n := range nodes {
-		for name, family := range n.scrapeAt(strimziPage) {
-			totals[name] += sum(family, "topic", "t")
+	testwait.NoError(t, "the totals", func() error {
+		totals := map[string]float64{}
+		for _, n := range nodes {
+			for name, family := range n.scrapeAt(strimziPage) {
+				totals[name] += sum(family, "topic", "t")
+			}
 		}
-	}
-	for name, want := range map[string]float64{
-		"kafka_server_brokertopicmetrics_messagesin_total": 10,
-		"kafka_server_brokertopicmetrics_bytesin_total":    totals["kafka_log_log_size"] / 2,
-		"kafka_server_brokertopicmetrics_bytesout_total":   0,
-		"kafka_cluster_partition_replicascount":            4,
-		"kafka_cluster_partition_atminisr":                 2,
-	} {
-		if totals[name] != want {
-			t.Errorf("%s is %v in all, want %v", name, totals[name], want)
+		for name, want := range map[string]float64{
+			"kafka_server_brokertopicmetrics_messagesin_total": 10,
+			"kafka_server_brokertopicmetrics_bytesin_total":    totals["kafka_log_log_size"] / 2,
+			"kafka_server_brokertopicmetrics_bytesout_total":   0,
+			"kafka_cluster_partition_replicascount":            4,
+			"kafka_cluster_partition_atminisr":                 2,
+		} {
+			if totals[name] != want {
+				return fmt.Errorf("%s is %v in all, want %v", name, totals[name], want)
+			}
 		}
-	}
+		return nil
+	})
 }
 
 func TestStrimziPageShowsTheWorkOfTheQuorum(t *testing.T) {
 	t.Parallel()
 	nodes := newPlan(t, 1, "controller", "broker").start(1, 2)
 	nodes[2].create("a", 1, nil)
-	leader := nodes[1].scrapeAt(strimziPage)
-	observer := nodes[2].scrapeAt(strimziPage)
-	for _, name := range []string{"append_records_rate", "commit_latency_avg", "current_leader", "high_watermark", "log_end_offset"} {
-		if value := sum(leader["kafka_server_raftmetrics_"+name]); !(value > 0) {
-			t.Errorf("%s of the leader is %v", name, value)
+	var leader, observer map[string]*dto.MetricFamily
+	testwait.NoError(t, "the work to be counted", func() error {
+		leader = nodes[1].scrapeAt(strimziPage)
+		observer = nodes[2].scrapeAt(strimziPage)
+		for _, name := range []string{"append_records_rate", "commit_latency_avg", "current_leader", "high_watermark", "log_end_offset"} {
+			if value := sum(leader["kafka_server_raftmetrics_"+name]); !(value > 0) {
+				return fmt.Errorf("%s of the leader is %v", name, value)
+			}
 		}
-	}
-	for _, name := range []string{"raftmetrics_fetch_records_rate", "raftchannelmetrics_incoming_byte_total",
-		"raftchannelmetrics_outgoing_byte_total", "raftchannelmetrics_request_total", "raftchannelmetrics_response_total"} {
-		if value := sum(observer["kafka_server_"+name]); !(value > 0) {
-			t.Errorf("%s of the observer is %v", name, value)
+		for _, name := range []string{"raftmetrics_fetch_records_rate", "raftchannelmetrics_incoming_byte_total",
+			"raftchannelmetrics_outgoing_byte_total", "raftchannelmetrics_request_total", "raftchannelmetrics_response_total"} {
+			if value := sum(observer["kafka_server_"+name]); !(value > 0) {
+				return fmt.Errorf("%s of the observer is %v", name, value)
+			}
 		}
-	}
+		return nil
+	})
 	wantValue(t, leader, metrics.QuorumFetchRate, 0)
 	wantValue(t, observer, metrics.QuorumAppendRate, 0)
 	if sum(observer["kafka_server_raftmetrics_current_state"], "current_state", "observer") != 1 {

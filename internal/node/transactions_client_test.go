@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/protocol/kafka"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -16,10 +17,10 @@ func (f *fixture) transact(c *kgo.Client, end kgo.TransactionEndTry, records ...
 	if err := c.BeginTransaction(); err != nil {
 		f.t.Fatal(err)
 	}
-	if err := c.ProduceSync(f.context(), records...).FirstErr(); err != nil {
+	if err := c.ProduceSync(testwait.Context(f.t), records...).FirstErr(); err != nil {
 		f.t.Fatal(err)
 	}
-	if err := c.EndTransaction(f.context(), end); err != nil {
+	if err := c.EndTransaction(testwait.Context(f.t), end); err != nil {
 		f.t.Fatal(err)
 	}
 }
@@ -32,7 +33,7 @@ func (f *fixture) committedRecords(n int, topics ...string) map[string]int {
 	defer done()
 	seen := map[string]int{}
 	for got := 0; got < n; {
-		fetches := c.PollFetches(f.context())
+		fetches := c.PollFetches(testwait.Context(f.t))
 		if err := fetches.Err(); err != nil {
 			f.t.Fatal(err)
 		}
@@ -113,7 +114,7 @@ func TestConsumeProcessProduceMovesOffsetsWithTheTransaction(t *testing.T) {
 	}
 	defer s.Close()
 	for done, try := 0, 0; done < n; try++ {
-		fetches := s.PollFetches(f.context())
+		fetches := s.PollFetches(testwait.Context(t))
 		if err := fetches.Err(); err != nil {
 			t.Fatal(err)
 		}
@@ -123,8 +124,8 @@ func TestConsumeProcessProduceMovesOffsetsWithTheTransaction(t *testing.T) {
 		if err := s.Begin(); err != nil {
 			t.Fatal(err)
 		}
-		fetches.EachRecord(func(r *kgo.Record) { s.Produce(f.context(), keyless("out", 0, "of "+string(r.Value)), nil) })
-		committed, err := s.End(f.context(), kgo.TransactionEndTry(try > 0))
+		fetches.EachRecord(func(r *kgo.Record) { s.Produce(testwait.Context(t), keyless("out", 0, "of "+string(r.Value)), nil) })
+		committed, err := s.End(testwait.Context(t), kgo.TransactionEndTry(try > 0))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -139,7 +140,7 @@ func TestConsumeProcessProduceMovesOffsetsWithTheTransaction(t *testing.T) {
 		}
 	}
 	c, _ := f.client()
-	offsets, err := kadm.NewClient(c).FetchOffsets(f.context(), "g")
+	offsets, err := kadm.NewClient(c).FetchOffsets(testwait.Context(t), "g")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,9 +2,9 @@ package node
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/protocol/kafka"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -25,14 +25,15 @@ type producer struct {
 func (p *producer) init() {
 	p.f.t.Helper()
 	req := kmsg.NewPtrInitProducerIDRequest()
-	req.TransactionalID, req.TransactionTimeoutMillis = &p.id, 60_000
-	eventually(p.f.t, "a producer id", func() bool {
+	req.TransactionalID = &p.id
+	req.TransactionTimeoutMillis = limitMillis
+	testwait.Until(p.f.t, "a producer id", func() bool {
 		find := kmsg.NewPtrFindCoordinatorRequest()
 		find.CoordinatorType, find.CoordinatorKey, find.CoordinatorKeys = 1, p.id, []string{p.id}
-		if _, err := find.RequestWith(p.f.context(), p.c); err != nil {
+		if _, err := find.RequestWith(testwait.Context(p.f.t), p.c); err != nil {
 			p.f.t.Fatal(err)
 		}
-		resp, err := req.RequestWith(p.f.context(), p.c)
+		resp, err := req.RequestWith(testwait.Context(p.f.t), p.c)
 		if err != nil {
 			return false // the client gives up when there is no coordinator for some time
 		}
@@ -46,8 +47,8 @@ func (p *producer) add(topic string, partitions ...int32) {
 	req := kmsg.NewPtrAddPartitionsToTxnRequest()
 	req.TransactionalID, req.ProducerID, req.ProducerEpoch = p.id, p.pid, p.epoch
 	req.Topics = []kmsg.AddPartitionsToTxnRequestTopic{{Topic: topic, Partitions: partitions}}
-	eventually(p.f.t, "the transaction before is over", func() bool {
-		resp, err := req.RequestWith(p.f.context(), p.c)
+	testwait.Until(p.f.t, "the transaction before is over", func() bool {
+		resp, err := req.RequestWith(testwait.Context(p.f.t), p.c)
 		if err != nil {
 			p.f.t.Fatal(err)
 		}
@@ -63,7 +64,7 @@ func (p *producer) end(commit bool) {
 	p.f.t.Helper()
 	req := kmsg.NewPtrEndTxnRequest()
 	req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Commit = p.id, p.pid, p.epoch, commit
-	resp, err := req.RequestWith(p.f.context(), p.c)
+	resp, err := req.RequestWith(testwait.Context(p.f.t), p.c)
 	if err != nil {
 		p.f.t.Fatal(err)
 	}
@@ -79,7 +80,7 @@ func (p *producer) state() string {
 	p.f.t.Helper()
 	req := kmsg.NewPtrDescribeTransactionsRequest()
 	req.TransactionalIDs = []string{p.id}
-	resp, err := req.RequestWith(p.f.context(), p.c)
+	resp, err := req.RequestWith(testwait.Context(p.f.t), p.c)
 	if err != nil {
 		p.f.t.Fatal(err)
 	}
@@ -96,7 +97,7 @@ func (p *producer) state() string {
 
 func (p *producer) awaitState(want string) {
 	p.f.t.Helper()
-	eventually(p.f.t, want, func() bool { return p.state() == want })
+	testwait.Until(p.f.t, want, func() bool { return p.state() == want })
 }
 
 // end is the log end of a partition.
@@ -125,23 +126,21 @@ func TestTransactionEndsWithAMarkerInEachPartition(t *testing.T) {
 	if got := p.state(); got != "Ongoing epoch 0 gone[0] t[0 1]" {
 		t.Errorf("state %q", got)
 	}
-	for _, line := range []string{
+	f.awaitLines(
 		`barnabas_transaction_coordinator_partitions{state="active"} 3`, `barnabas_transaction_coordinator_ids{state="Ongoing"} 1`,
 		`barnabas_transaction_coordinator_ending 0`, `barnabas_transaction_coordinator_oldest_open_seconds `,
-	} {
-		if _, page := f.get("/metrics"); !strings.Contains(page, line) {
-			t.Errorf("no %s among the metrics:\n%s", line, page)
-		}
-	}
+	)
 	// A partition that is deleted needs no marker.
 	del := kmsg.NewPtrDeleteTopicsRequest()
 	gone := kmsg.NewDeleteTopicsRequestTopic()
 	gone.Topic = kmsg.StringPtr("gone")
-	del.TopicNames, del.Topics, del.TimeoutMillis = []string{"gone"}, append(del.Topics, gone), 30_000
-	if _, err := del.RequestWith(f.context(), c); err != nil {
+	del.TopicNames = []string{"gone"}
+	del.Topics = append(del.Topics, gone)
+	del.TimeoutMillis = limitMillis
+	if _, err := del.RequestWith(testwait.Context(t), c); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the topic is gone", func() bool { return f.Image().Topics.ByName("gone") == nil })
+	testwait.Until(t, "the topic is gone", func() bool { return f.Image().Topics.ByName("gone") == nil })
 	p.end(true)
 	p.awaitState("CompleteCommit epoch 1")
 	p.add("t", 1)
@@ -177,15 +176,15 @@ func TestTransactionThatTakesTooLongIsAborted(t *testing.T) {
 	p.init()
 	short := kmsg.NewPtrInitProducerIDRequest()
 	short.TransactionalID, short.TransactionTimeoutMillis = &p.id, 1
-	resp, err := short.RequestWith(f.context(), c)
+	resp, err := short.RequestWith(testwait.Context(t), c)
 	if err != nil || resp.ErrorCode != 0 {
 		t.Fatal(err, resp)
 	}
 	p.epoch = resp.ProducerEpoch
 	p.add("t", 0)
-	eventually(t, "the transaction is aborted", func() bool { return p.state() != "Ongoing epoch 1 t[0]" })
+	testwait.Until(t, "the transaction is aborted", func() bool { return p.state() != "Ongoing epoch 1 t[0]" })
 	p.awaitState("CompleteAbort epoch 2")
-	eventually(t, "the marker is there", func() bool { return f.end("t", 0) == 1 })
+	testwait.Until(t, "the marker is there", func() bool { return f.end("t", 0) == 1 })
 }
 
 // TestMarkerOfAGroupsPartitionIsWrittenByItsCoordinator would have the coordinator of
@@ -199,7 +198,7 @@ func TestMarkerOfAGroupsPartitionIsWrittenByItsCoordinator(t *testing.T) {
 	p.init()
 	req := kmsg.NewPtrAddOffsetsToTxnRequest()
 	req.TransactionalID, req.ProducerID, req.ProducerEpoch, req.Group = p.id, p.pid, p.epoch, "g"
-	resp, err := req.RequestWith(f.context(), c)
+	resp, err := req.RequestWith(testwait.Context(t), c)
 	if err != nil || resp.ErrorCode != 0 {
 		t.Fatal(err, resp)
 	}
@@ -232,11 +231,11 @@ func TestAClientsTransactions(t *testing.T) {
 				}
 				for j := range int32(4) {
 					r := &kgo.Record{Topic: "out", Partition: j % 2, Value: fmt.Appendf(nil, "%d %d", i, j)}
-					if err := c.ProduceSync(f.context(), r).FirstErr(); err != nil {
+					if err := c.ProduceSync(testwait.Context(t), r).FirstErr(); err != nil {
 						t.Fatal(err)
 					}
 				}
-				if err := c.EndTransaction(f.context(), end); err != nil {
+				if err := c.EndTransaction(testwait.Context(t), end); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -248,27 +247,27 @@ func TestAClientsTransactions(t *testing.T) {
 			}
 			defer s.Close()
 			f.produce("in", 0, 3)
-			if fs := s.PollFetches(f.context()); fs.NumRecords() == 0 {
+			if fs := s.PollFetches(testwait.Context(t)); fs.NumRecords() == 0 {
 				t.Fatalf("nothing to consume: %v", fs.Errors())
 			}
 			if err := s.Begin(); err != nil {
 				t.Fatal(err)
 			}
-			if err := s.ProduceSync(f.context(), &kgo.Record{Topic: "out", Value: []byte("3 0")}).FirstErr(); err != nil {
+			if err := s.ProduceSync(testwait.Context(t), &kgo.Record{Topic: "out", Value: []byte("3 0")}).FirstErr(); err != nil {
 				t.Fatal(err)
 			}
-			if committed, err := s.End(f.context(), kgo.TryCommit); !committed || err != nil {
+			if committed, err := s.End(testwait.Context(t), kgo.TryCommit); !committed || err != nil {
 				t.Fatal(committed, err)
 			}
-			eventually(t, "the offset counts", func() bool {
-				offsets, err := admin.FetchOffsets(f.context(), "g")
+			testwait.Until(t, "the offset counts", func() bool {
+				offsets, err := admin.FetchOffsets(testwait.Context(t), "g")
 				o, _ := offsets.Lookup("in", 0)
 				return err == nil && o.At > 0
 			})
 			r, _ := f.client(kgo.ConsumeTopics("out"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 			got := map[string]int{}
 			for len(got) < 9 {
-				fs := r.PollFetches(f.context())
+				fs := r.PollFetches(testwait.Context(t))
 				if err := fs.Err(); err != nil {
 					t.Fatal(err, got)
 				}
@@ -279,9 +278,9 @@ func TestAClientsTransactions(t *testing.T) {
 					t.Errorf("%q was read %d times", value, n)
 				}
 			}
-			eventually(t, "all is stable", func() bool {
-				stable, err := admin.ListCommittedOffsets(f.context(), "out")
-				ends, err2 := admin.ListEndOffsets(f.context(), "out")
+			testwait.Until(t, "all is stable", func() bool {
+				stable, err := admin.ListCommittedOffsets(testwait.Context(t), "out")
+				ends, err2 := admin.ListEndOffsets(testwait.Context(t), "out")
 				return err == nil && err2 == nil && maxOffset(stable) == maxOffset(ends)
 			})
 		})
@@ -301,9 +300,9 @@ func (f *fixture) transactionsAt(level int16) {
 	u := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
 	u.Feature, u.MaxVersionLevel, u.UpgradeType, u.AllowDowngrade = kafka.FeatureTransaction, level, 2, true
 	req.FeatureUpdates = append(req.FeatureUpdates, u)
-	resp, err := req.RequestWith(f.context(), c)
+	resp, err := req.RequestWith(testwait.Context(f.t), c)
 	if err != nil || resp.ErrorCode != 0 {
 		f.t.Fatal(err, resp)
 	}
-	eventually(f.t, "the level is finalized", func() bool { return f.broker.transactionVersion() == level })
+	testwait.Until(f.t, "the level is finalized", func() bool { return f.broker.transactionVersion() == level })
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/kraft/metalog"
 	"barnabas/internal/kraft/quorum"
@@ -33,14 +34,15 @@ func TestMetadataVersionRisesOnTheRunningNode(t *testing.T) {
 	r := kmsg.NewPtrUpdateFeaturesRequest()
 	u := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
 	u.Feature, u.MaxVersionLevel, u.UpgradeType = "metadata.version", int16(kafka.LatestMetadataVersion), 1
-	r.FeatureUpdates, r.TimeoutMillis = append(r.FeatureUpdates, u), 30_000
+	r.FeatureUpdates = append(r.FeatureUpdates, u)
+	r.TimeoutMillis = limitMillis
 	cl, done := n.client()
-	resp, err := r.RequestWith(n.context(), cl)
+	resp, err := r.RequestWith(testwait.Context(t), cl)
 	done()
 	if err != nil || resp.ErrorCode != 0 {
 		t.Fatalf("%v, %+v", err, resp)
 	}
-	eventually(t, "the level has risen", func() bool { return n.Image().Features.MetadataVersion == kafka.LatestMetadataVersion })
+	testwait.Until(t, "the level has risen", func() bool { return n.Image().Features.MetadataVersion == kafka.LatestMetadataVersion })
 
 	n.create("after", 1, nil)
 	n.produce("before", 10, 10)

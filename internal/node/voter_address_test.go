@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tools/checkup"
 	"barnabas/internal/cli/tools/features"
@@ -23,23 +24,23 @@ func (f *fixture) awaitDoctor(text string) {
 			f.t.Log(&out)
 		}
 	}()
-	eventually(f.t, "doctor prints "+text, func() bool {
+	testwait.Until(f.t, "doctor prints "+text, func() bool {
 		out.Reset()
-		code := checkup.Doctor(nil)([]string{"--bootstrap-server", f.address(), "--json"}, tool.IO{Context: f.context(), Stdout: &out, Stderr: &out})
+		code := checkup.Doctor(nil)([]string{"--bootstrap-server", f.address(), "--json"}, tool.IO{Context: testwait.Context(f.t), Stdout: &out, Stderr: &out})
 		return code != 0 && strings.Contains(out.String(), text)
 	})
 }
 
 func (f *fixture) awaitCaughtUp() {
 	f.t.Helper()
-	eventually(f.t, "the node has caught up", func() bool { return f.readiness().Ready && f.catchingUp() == "" })
+	testwait.Until(f.t, "the node has caught up", func() bool { return f.readiness().Ready && f.catchingUp() == "" })
 }
 
 // expectUnreached waits for the error about a voter's address, and checks what a rolling restart then sees.
 func (f *fixture) expectUnreached(key, address string) {
 	f.t.Helper()
 	line := regexp.MustCompile(`level=ERROR .* key=` + regexp.QuoteMeta(key+" address="+address))
-	eventually(f.t, "the node logs its mistake", func() bool {
+	testwait.Until(f.t, "the node logs its mistake", func() bool {
 		if f.catchingUp() == "" {
 			f.t.Fatal("the node has caught up")
 		}
@@ -112,10 +113,10 @@ func TestStaticVotersWithWrongAdvertisedAddressesAreReportedAndNotUpgraded(t *te
 		n.awaitCaughtUp() // static voters do not dial the advertised address
 		nodes[1].awaitDoctor(fmt.Sprintf("Voter %d advertises CONTROLLER://%s, which refuses connections, but controller.quorum.voters has %s.", id, closed[id], p.controllers[id]))
 	}
-	eventually(t, "the upgrade is refused because of an address", func() bool {
+	testwait.Until(t, "the upgrade is refused because of an address", func() bool {
 		var out bytes.Buffer
 		args := []string{"--bootstrap-server", nodes[1].address(), "upgrade", "--feature", "kraft.version=1"}
-		if features.Features(args, tool.IO{Context: nodes[1].context(), Stdout: &out, Stderr: &out}) == 0 {
+		if features.Features(args, tool.IO{Context: testwait.Context(t), Stdout: &out, Stderr: &out}) == 0 {
 			t.Fatal(&out)
 		}
 		return strings.Contains(out.String(), "advertised.listeners")
