@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"barnabas/internal/base/testwait"
 )
 
 type greeting struct {
@@ -147,7 +149,7 @@ func dial(t *testing.T, s *Server, text string) net.Conn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = conn.Close() })
-	if err := conn.SetDeadline(time.Now().Add(50 * time.Second)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(testwait.Limit)); err != nil {
 		t.Fatal(err)
 	}
 	return conn

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/security/credentials/ca/catest"
 )
 
@@ -37,7 +38,7 @@ func TestHTTPSFollowsASwappedLinkAndReportsExpiry(t *testing.T) {
 	roots := x509.NewCertPool()
 	roots.AddCert(authority.Certificate)
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{RootCAs: roots}}}
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
+	testwait.NoError(t, "the new certificate", func() error {
 		response, err := client.Get(s.URLs()[0] + "/metrics")
 		if err != nil {
 			t.Fatal(err)
@@ -48,10 +49,8 @@ func TestHTTPSFollowsASwappedLinkAndReportsExpiry(t *testing.T) {
 		}
 		left := time.Until(response.TLS.PeerCertificates[0].NotAfter)
 		if left > time.Hour && strings.Contains(string(text), want) {
-			return
+			return nil
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the certificate expires in %v; want %s in\n%s", left, want, text)
-		}
-	}
+		return fmt.Errorf("the certificate expires in %v; want %s in\n%s", left, want, text)
+	})
 }

@@ -5,10 +5,9 @@ import (
 	"math/rand/v2"
 	"sync"
 	"testing"
-	"time"
-)
 
-const patience = 30 * time.Second
+	"barnabas/internal/base/testwait"
+)
 
 func mustTake(t *testing.T, a *Account, n int64) {
 	t.Helper()
@@ -23,23 +22,14 @@ func inLine(t *testing.T, b *Budget, a *Account, n int64, cancel <-chan struct{}
 	before := b.Waiting()
 	done := make(chan error, 1)
 	go func() { done <- a.Take(n, cancel) }()
-	for end := time.Now().Add(patience); b.Waiting() == before; time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("Take does not wait")
-		}
-	}
+	testwait.Until(t, "Take to wait", func() bool { return b.Waiting() != before })
 	return done
 }
 
 func granted(t *testing.T, done <-chan error) {
 	t.Helper()
-	select {
-	case err := <-done:
-		if err != nil {
-			t.Fatal(err)
-		}
-	case <-time.After(patience):
-		t.Fatal("a waiter is not served")
+	if err := testwait.Receive(t, "a waiter to be served", done); err != nil {
+		t.Fatal(err)
 	}
 }
 
@@ -131,11 +121,7 @@ func TestHoldersThatNeedMoreDoNotDeadlock(t *testing.T) {
 	}
 	done := make(chan struct{})
 	go func() { wg.Wait(); close(done) }()
-	select {
-	case <-done:
-	case <-time.After(patience):
-		t.Fatal("deadlock")
-	}
+	testwait.Receive(t, "all accounts to finish", done)
 	if b.Used() != 0 || b.Waiting() != 0 {
 		t.Errorf("used %d, waiting %d at the end", b.Used(), b.Waiting())
 	}

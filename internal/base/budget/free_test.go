@@ -6,7 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
+
+	"barnabas/internal/base/testwait"
 )
 
 // mustBypassLock fails unless the account can take and return a byte while the lock is held.
@@ -21,11 +22,7 @@ func mustBypassLock(t *testing.T, a *Account) {
 			close(done)
 		}
 	}()
-	select {
-	case <-done:
-	case <-time.After(patience):
-		t.Fatal("the account needs the lock")
-	}
+	testwait.Receive(t, "the account to take and return without the lock", done)
 }
 
 // A follower always has a fetch in progress, so its account is never empty.

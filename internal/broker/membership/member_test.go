@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/internal/base/clock"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/protocol/kafka"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -185,7 +186,7 @@ func TestInputsFromManyGoroutines(t *testing.T) {
 	m.MetadataApplied(Metadata{Offset: 500, Version: kafka.LatestMetadataVersion})
 	select {
 	case <-m.Unfenced():
-	case <-time.After(30 * time.Second):
+	case <-time.After(testwait.Limit):
 		t.Fatalf("still %v", m.State())
 	}
 	if s := m.State(); s != Running {

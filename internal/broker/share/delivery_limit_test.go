@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/broker/share/inflight"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/sharestate"
@@ -63,8 +64,7 @@ func TestRecordsAtTheDeliveryLimitAreReported(t *testing.T) {
 	})
 	wantLine := func(want string) {
 		t.Helper()
-		b.eventually("a warning", func() bool { return len(lines) > 0 })
-		if got := <-lines; !strings.Contains(got, "group=g topic=jobs partition=0 "+want) {
+		if got := testwait.Receive(t, "a warning", lines); !strings.Contains(got, "group=g topic=jobs partition=0 "+want) {
 			t.Fatalf("got %q, want %q", got, want)
 		}
 	}
@@ -81,7 +81,7 @@ func TestRecordsAtTheDeliveryLimitAreReported(t *testing.T) {
 	a.disconnect()
 	wantLine("records=1 lowestOffset=4 highestOffset=4")
 
-	b.eventually("the share partition leaves memory", func() bool { return b.Stats().Partitions == 0 })
+	testwait.Until(b.t, "the share partition leaves memory", func() bool { return b.Stats().Partitions == 0 })
 	if got := b.Exhaustions()[sharestate.Key{Group: "g"}]; got.Exhausted != (inflight.Exhausted{Records: 4, Highest: 4}) {
 		t.Errorf("got %+v", got)
 	}

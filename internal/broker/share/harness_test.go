@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/base/wheel"
 	"barnabas/internal/broker/share/inflight"
@@ -23,10 +24,7 @@ import (
 	"barnabas/internal/storage/producerstate"
 )
 
-const (
-	patience     = 5 * time.Second
-	lockDuration = 30 * time.Second
-)
+const lockDuration = 30 * time.Second
 
 // bench is a Manager with logs and a store in memory, and a clock that the test moves.
 type bench struct {
@@ -63,7 +61,7 @@ func newBench(t *testing.T, changes ...func(*Options)) *bench {
 	b.Manager = New(o)
 	t.Cleanup(func() {
 		b.Close()
-		b.eventually("all files are released", func() bool { return b.files.Load() == 0 })
+		testwait.Until(b.t, "all files are released", func() bool { return b.files.Load() == 0 })
 	})
 	return b
 }
@@ -73,15 +71,6 @@ func (b *bench) now() time.Time { return time.Unix(1_700_000_000, b.nanos.Load()
 func (b *bench) pass(d time.Duration) {
 	b.nanos.Add(int64(d))
 	b.wheel.Advance(b.now())
-}
-
-func (b *bench) eventually(what string, cond func() bool) {
-	b.t.Helper()
-	for end := time.Now().Add(patience); !cond(); time.Sleep(100 * time.Microsecond) {
-		if time.Now().After(end) {
-			b.t.Fatalf("never: %s", what)
-		}
-	}
 }
 
 // member is a client with one connection.
@@ -162,19 +151,13 @@ func (m *member) send(options ...option) *call {
 // parked waits until the fetch is parked.
 func (c *call) parked() *call {
 	c.b.t.Helper()
-	c.b.eventually("the fetch parks", func() bool { return c.state.Load() == parked })
+	testwait.Until(c.b.t, "the fetch parks", func() bool { return c.state.Load() == parked })
 	return c
 }
 
 func (c *call) response() Response {
 	c.b.t.Helper()
-	select {
-	case r := <-c.done:
-		return r
-	case <-time.After(patience):
-		c.b.t.Fatal("no response")
-		return Response{}
-	}
+	return testwait.Receive(c.b.t, "a response", c.done)
 }
 
 // want checks the errors and the acquired ranges of the response, such as "0:5-9#1".
@@ -445,7 +428,7 @@ func (b *bench) finishWrite(code kafka.ErrorCode) {
 
 func (b *bench) awaitWrite() {
 	b.t.Helper()
-	b.eventually("a write", func() bool {
+	testwait.Until(b.t, "a write", func() bool {
 		b.store.mu.Lock()
 		defer b.store.mu.Unlock()
 		return len(b.store.held) > 0

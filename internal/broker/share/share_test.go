@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/broker/share/inflight"
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/kafka"
@@ -46,11 +47,11 @@ func TestAFailedWriteIsReportedAndRepeated(t *testing.T) {
 	pending := a.send(ack(0, 4, inflight.Accept), onlyAcks, closing)
 	b.finishWrite(kafka.ErrRequestTimedOut)
 	pending.want("0:ack:COORDINATOR_NOT_AVAILABLE")
-	b.eventually("the write is repeated", func() bool {
+	testwait.Until(b.t, "the write is repeated", func() bool {
 		b.pass(retryDelay)
 		return b.store.state(0).Start == 5
 	})
-	b.eventually("the share partition leaves memory", func() bool { return b.Stats().Partitions == 0 })
+	testwait.Until(b.t, "the share partition leaves memory", func() bool { return b.Stats().Partitions == 0 })
 }
 
 func TestTheChosenStartIsStoredBeforeTheFirstDelivery(t *testing.T) {
@@ -107,7 +108,7 @@ func TestAnExpiredLockWritesNothingToAGroupThatWasCreatedAgain(t *testing.T) {
 	old.send(ack(0, 4, inflight.Accept), onlyAcks).want("")
 	b.store.initialize(0, 1, sharestate.NoStart)
 	b.pass(lockDuration)
-	b.eventually("the locks end", func() bool { return b.Stats().LockTimeouts == 5 })
+	testwait.Until(b.t, "the locks end", func() bool { return b.Stats().LockTimeouts == 5 })
 	b.member("new").send(from(0)).want("0:0-9#1")
 }
 
@@ -131,9 +132,7 @@ func TestAJoiningMemberLeavesTheLocksOfOthersAlone(t *testing.T) {
 	a.send(ack(1, 2, inflight.Accept), onlyAcks).want("")
 	b.member("b").send(from(0)).want("0:5-9#1")
 	a.send(ack(0, 0, inflight.Accept), onlyAcks).want("")
-	if loads := b.Stats().Loads; loads != 1 {
-		t.Errorf("%d loads", loads)
-	}
+	testwait.Equal(t, "the loads", 1, func() int64 { return b.Stats().Loads })
 }
 
 func TestTheEndOfTheLeadershipEndsAllWaits(t *testing.T) {
@@ -174,7 +173,7 @@ func TestLocksExpireUnlessTheyAreRenewed(t *testing.T) {
 	fetch = other.send(ack(2, 3, inflight.Accept), waiting).parked()
 	b.pass(lockDuration / 2)
 	fetch.want("0:0-1#2")
-	b.eventually("the counters", func() bool {
+	testwait.Until(b.t, "the counters", func() bool {
 		st := b.Stats()
 		return st.LockTimeouts == 4 && st.Redelivered == 4 && st.Renewed == 2 && st.Accepted == 2 && st.Acquired == 2
 	})
@@ -279,7 +278,7 @@ func TestTheStartPassesACompactedEnd(t *testing.T) {
 	a := b.member("a")
 	a.send(from(0)).want("0:0-1#1")
 	a.send(ack(0, 1, inflight.Accept)).want("")
-	b.eventually("the start is at the end", func() bool { return b.store.state(0).Start == 9000 })
+	testwait.Until(b.t, "the start is at the end", func() bool { return b.store.state(0).Start == 9000 })
 }
 
 func TestADamagedHeaderArchivesNothing(t *testing.T) {
@@ -395,7 +394,7 @@ func TestAnIdleSharePartitionHasNoTimer(t *testing.T) {
 		t.Errorf("a timer is set for %v", at)
 	}
 	a.send(func(r *Request) { r.Fetch.Forgotten = []ID{{}} }).want("")
-	b.eventually("nothing is left", func() bool { return b.Stats().Partitions+b.Stats().SessionPartitions == 0 })
+	testwait.Until(b.t, "nothing is left", func() bool { return b.Stats().Partitions+b.Stats().SessionPartitions == 0 })
 }
 
 // Members fetch, release and reconnect while records arrive. The clock stands still, so a lost
@@ -459,7 +458,7 @@ func TestConcurrentMembersAcceptEachRecordOnce(t *testing.T) {
 	for i := range perPartition {
 		b.logs[i%3].append(3)
 	}
-	b.eventually("all records are accepted", func() bool { return total.Load() >= 3*perPartition })
+	testwait.Until(b.t, "all records are accepted", func() bool { return total.Load() >= 3*perPartition })
 	b.Close()
 	members.Wait()
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/kraft/metalog"
 	"barnabas/internal/protocol/kafka"
@@ -118,15 +119,10 @@ func TestAFullDiskTakesWhatDoesNotGrow(t *testing.T) {
 		}
 	}
 	fsys.SetCapacity(0)
-	for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(time.Millisecond) {
+	testwait.NoError(t, "growing records to be taken again", func() error {
 		c.advance(time.Second)
-		if add(true) == nil {
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatal("with space growing records are still refused")
-		}
-	}
+		return add(true)
+	})
 	if len(f.cuts) > 0 {
 		t.Error("something was given up")
 	}
@@ -158,12 +154,7 @@ func TestASyncWithoutSpaceIsFatal(t *testing.T) {
 	if _, err := q.Append(1, [][]byte{configFrame(t, 1)}, metalog.Atomic); err != nil {
 		t.Fatal(err)
 	}
-	select {
-	case err := <-failed:
-		if !errors.Is(err, syscall.ENOSPC) {
-			t.Error(err)
-		}
-	case <-time.After(30 * time.Second):
-		t.Fatal("the failure was not told")
+	if err := testwait.Receive(t, "the failure", failed); !errors.Is(err, syscall.ENOSPC) {
+		t.Error(err)
 	}
 }

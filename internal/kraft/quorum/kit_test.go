@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/kraft/metalog"
@@ -105,7 +106,7 @@ func (f *follower) CutBack(c LeaderChange) {
 // await waits until done, which is called with the follower locked, says so.
 func (f *follower) await(t testing.TB, what string, done func() bool) {
 	t.Helper()
-	limit := time.After(30 * time.Second)
+	limit := time.After(testwait.Limit)
 	for {
 		f.mu.Lock()
 		ok, changed := done(), f.changed

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"barnabas/internal/base/testrun"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/kraft/metalog"
@@ -302,11 +302,7 @@ func TestAppendsShareASync(t *testing.T) {
 	if _, err := q.Append(1, [][]byte{configFrame(t, 0)}, metalog.Atomic); err != nil {
 		t.Fatal(err)
 	}
-	select {
-	case <-gate.began: // the first append is being synced
-	case <-time.After(30 * time.Second):
-		t.Fatal("nothing is synced")
-	}
+	testwait.Receive(t, "the sync of the first append", gate.began)
 	var last kafka.Offset
 	for i := 1; i < 100; i++ {
 		var err error
@@ -390,13 +386,8 @@ func TestFailureOfTheDiskIsFatal(t *testing.T) {
 		if _, err := q.Append(1, [][]byte{configFrame(t, 2)}, metalog.Atomic); err != nil {
 			t.Fatal(err)
 		}
-		select {
-		case err := <-failed:
-			if !errors.Is(err, broken) {
-				t.Errorf("%s: failed with %v", kind, err)
-			}
-		case <-time.After(30 * time.Second):
-			t.Fatalf("%s: the failure was not told", kind)
+		if err := testwait.Receive(t, "the failure of a "+string(kind), failed); !errors.Is(err, broken) {
+			t.Errorf("%s: failed with %v", kind, err)
 		}
 		if _, err := q.Append(1, [][]byte{configFrame(t, 3)}, metalog.Atomic); !errors.Is(err, ErrStopped) {
 			t.Errorf("%s: append after the failure: %v", kind, err)

@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/objectstore"
 	"barnabas/internal/objectstore/memstore"
 	"barnabas/internal/objectstore/s3test"
@@ -207,7 +208,7 @@ func impatient(c objectstore.S3Config) objectstore.S3Config {
 func TestHangingStoreEndsEveryRequest(t *testing.T) {
 	server := s3test.Start(t)
 	store := open(t, impatient(server.Config()))
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testwait.Limit)
 	defer cancel()
 	server.Intercept(func(w http.ResponseWriter, r *http.Request, _ http.HandlerFunc) {
 		if strings.HasSuffix(r.URL.Path, "midway") {

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/wire"
 
@@ -20,8 +21,6 @@ import (
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-const patience = time.Minute
 
 // startNode serves BrokerHeartbeat v0-v1 with handle. A nil response is never sent.
 func startNode(t *testing.T, handle func(*kmsg.BrokerHeartbeatRequest) *kmsg.BrokerHeartbeatResponse) string {
@@ -151,7 +150,7 @@ func TestSenderKeepsOrderAndBoundsItsQueue(t *testing.T) {
 	defer s.Close()
 	results := make(chan any, 4)
 	for id := range int32(4) {
-		s.Send(beat(id), patience, func(resp kmsg.Response, err error) {
+		s.Send(beat(id), testwait.Limit, func(resp kmsg.Response, err error) {
 			if err != nil {
 				results <- err
 				return
@@ -192,7 +191,7 @@ func TestControllerChannelFollowsTheController(t *testing.T) {
 	})
 	defer c.Close()
 	done := make(chan struct{})
-	c.Send(beat(9), patience, func(resp kmsg.Response, err error) {
+	c.Send(beat(9), testwait.Limit, func(resp kmsg.Response, err error) {
 		defer close(done)
 		if err != nil || echoed(resp) != 9 {
 			t.Errorf("response %+v, error %v", resp, err)
@@ -205,7 +204,7 @@ func TestControllerChannelGivesUpWithoutAController(t *testing.T) {
 	c := NewControllerChannel(ControllerOptions{Connections: 1, QueueLimit: 2, Find: func() (string, bool) { return "", false }})
 	errs := make(chan error, 2)
 	c.Send(beat(1), 20*time.Millisecond, func(_ kmsg.Response, err error) { errs <- err })
-	c.Send(beat(2), patience, func(_ kmsg.Response, err error) { errs <- err })
+	c.Send(beat(2), testwait.Limit, func(_ kmsg.Response, err error) { errs <- err })
 	if err := <-errs; !errors.Is(err, ErrNoController) && !errors.Is(err, context.DeadlineExceeded) {
 		t.Fatalf("the request that timed out: %v", err)
 	}

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/security/credentials/ca"
 	"barnabas/internal/security/credentials/ca/catest"
 	"barnabas/internal/security/credentials/props"
@@ -46,7 +47,7 @@ func handshake(t *testing.T, s *Store, config *tls.Config) tls.ConnectionState {
 	a, b := net.Pipe()
 	done := make(chan error, 1)
 	go func() { done <- tls.Server(b, s.Server()).Handshake() }()
-	must(t, a.SetDeadline(time.Now().Add(time.Minute)))
+	must(t, a.SetDeadline(time.Now().Add(testwait.Limit)))
 	client := tls.Client(a, config)
 	must(t, client.Handshake())
 	must(t, <-done)

@@ -26,6 +26,7 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/security"
 	"barnabas/internal/security/credentials/props"
 )
@@ -235,16 +236,6 @@ func (s *keyServer) options(t *testing.T, settings ...string) Options {
 	return o
 }
 
-func await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Error("timed out waiting for " + what)
-			return
-		}
-	}
-}
-
 func accepts(v *Validator, key jose.JSONWebKey) bool {
 	_, err := v.Validate(sign(jose.ES256, key, nil))
 	return err == nil
@@ -261,13 +252,13 @@ func TestUnknownKeyIDReadsTheSetAgainAtALimitedRate(t *testing.T) {
 	o.Now = func() time.Time { return time.Unix(testNow, elapsed.Load()) }
 	v := open(t, o)
 	s.content.Store(new(keySetOf(second)))
-	await(t, "the second key", func() bool { return accepts(v, second) })
+	testwait.Until(t, "the second key", func() bool { return accepts(v, second) })
 	s.content.Store(new(keySetOf(third)))
 	if accepts(v, first) || accepts(v, third) || s.requests.Load() != 2 {
 		t.Errorf("%d requests", s.requests.Load())
 	}
 	elapsed.Store(int64(minRefetch))
-	await(t, "the third key", func() bool { return accepts(v, third) })
+	testwait.Until(t, "the third key", func() bool { return accepts(v, third) })
 }
 
 func TestKeysOutlastAnOutageButNotTheirWithdrawal(t *testing.T) {
@@ -276,19 +267,27 @@ func TestKeysOutlastAnOutageButNotTheirWithdrawal(t *testing.T) {
 	started := make(chan struct{})
 	go func() {
 		defer close(started)
-		await(t, "a retry at the start", func() bool { return s.requests.Load() >= 2 })
+		err := testwait.Poll(t.Context(), func() error {
+			if n := s.requests.Load(); n < 2 {
+				return fmt.Errorf("%d requests", n)
+			}
+			return nil
+		})
+		if err != nil {
+			t.Errorf("waiting for a retry at the start: %v", err)
+		}
 		s.content.Store(new(keySetOf(key)))
 	}()
 	v := open(t, s.options(t, "jwks.endpoint.refresh.ms=100", "jwks.endpoint.retry.backoff.ms=1", "jwks.endpoint.retry.backoff.max.ms=60000"))
 	<-started
 	s.content.Store(nil)
 	before := s.requests.Load()
-	await(t, "a failed refresh", func() bool { return s.requests.Load() >= before+3 })
+	testwait.Until(t, "a failed refresh", func() bool { return s.requests.Load() >= before+3 })
 	if !accepts(v, key) {
 		t.Error("an outage has removed the key")
 	}
 	s.content.Store(new(keySetOf()))
-	await(t, "the key to be withdrawn", func() bool { return !accepts(v, key) })
+	testwait.Until(t, "the key to be withdrawn", func() bool { return !accepts(v, key) })
 }
 
 func TestMessages(t *testing.T) {

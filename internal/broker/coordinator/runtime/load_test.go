@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/timeline"
 	"barnabas/internal/base/wheel"
 	"barnabas/internal/broker/coordinator/group"
@@ -64,9 +65,7 @@ func BenchmarkLoadOffsets(b *testing.B) {
 		})
 		r.Lead(0, Leadership{Log: sliceLog{handle{l, 0}}})
 		took := <-loaded
-		for r.Stats().Active == 0 {
-			time.Sleep(time.Millisecond)
-		}
+		testwait.Until(b, "an active partition", func() bool { return r.Stats().Active > 0 })
 		b.ReportMetric(commits/took.Seconds(), "records/s")
 		b.ReportMetric(float64(bytes)/took.Seconds()/1e6, "MB/s")
 		counted := make(chan struct{})

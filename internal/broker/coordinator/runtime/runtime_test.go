@@ -2,12 +2,14 @@ package runtime
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
@@ -586,13 +588,12 @@ func TestRealGoroutines(t *testing.T) {
 		r.Lead(0, l.leadership())
 	}
 	clients.Wait()
-	deadline := time.Now().Add(30 * time.Second)
-	for r.Stats().Active != 1 {
-		if time.Now().After(deadline) {
-			t.Fatalf("not active: %+v", r.Stats())
+	testwait.NoError(t, "an active partition", func() error {
+		if s := r.Stats(); s.Active != 1 {
+			return fmt.Errorf("the counts are %+v", s)
 		}
-		time.Sleep(time.Millisecond)
-	}
+		return nil
+	})
 	got := make(chan int64, 1)
 	r.Do(0, func(c *counter, _ time.Time) machine.Decision {
 		n, _ := c.numbers.Get("a")

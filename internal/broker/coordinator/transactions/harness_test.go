@@ -169,7 +169,9 @@ func (w *world) Write(p []byte) (int, error) {
 	return w.out.Write(p)
 }
 
+// logged returns the log once the coordinator is idle.
 func (w *world) logged() string {
+	synctest.Wait()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.out.String()

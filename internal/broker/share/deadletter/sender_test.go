@@ -235,6 +235,7 @@ func (c *cluster) deliver(letters ...inflight.Letter) {
 // expect compares the keys and value sizes of the letters, and the counts.
 func (c *cluster) expect(payloads string, stats Stats) {
 	c.t.Helper()
+	synctest.Wait()
 	var got []string
 	for _, letter := range c.letters {
 		got = append(got, strings.Fields(letter)[0])

@@ -12,6 +12,7 @@ import (
 
 	"github.com/jcmturner/gokrb5/v8/iana/errorcode"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/security/credentials/kerberos/kerberostest"
 )
 
@@ -52,7 +53,7 @@ func newFixture(t testing.TB, principal string, cache []byte) *fixture {
 	}
 	f.client, err = NewClient(o)
 	check(t, err)
-	f.client.patience = time.Minute // The order of the requests must not depend on the machine's load.
+	f.client.patience = testwait.Limit // The order of the requests must not depend on the machine's load.
 	return f
 }
 

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/security/credentials/kerberos/kerberostest"
 )
 
@@ -19,7 +20,7 @@ func (f *fixture) holdResponses() (waiting <-chan struct{}, proceed chan<- struc
 	announced := make(chan struct{}, 16)
 	released := make(chan struct{})
 	f.t.Cleanup(func() { close(released) })
-	f.client.opts.Config.KDCTimeout = time.Minute
+	f.client.opts.Config.KDCTimeout = testwait.Limit
 	f.kdc.Change(func(*kerberostest.Reply) []byte {
 		announced <- struct{}{}
 		<-released

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"barnabas/internal/base/testwait"
 )
 
 func TestTokensAreCachedAndRefreshed(t *testing.T) {
@@ -25,7 +27,7 @@ func TestTokensAreCachedAndRefreshed(t *testing.T) {
 		_, _ = fmt.Fprintf(w, `{"access_token":"t%d","expires_in":100}`, issued.Add(1))
 	}))
 	defer server.Close()
-	c := &ClientCredentials{RefreshFactor: 0.8, Request: Request{Transport: server.Client().Transport, Timeout: time.Minute, URL: server.URL,
+	c := &ClientCredentials{RefreshFactor: 0.8, Request: Request{Transport: server.Client().Transport, Timeout: testwait.Limit, URL: server.URL,
 		ClientID: "app", Secret: "hunter2&", Scope: "a b", Placement: EncodedInHeader}}
 	for _, step := range []struct {
 		second int64
@@ -75,7 +77,7 @@ func TestCVE_2025_27817_TokenEndpointCannotRedirect(t *testing.T) {
 		http.Error(w, "hunter2", http.StatusTemporaryRedirect)
 	}))
 	defer server.Close()
-	c := &ClientCredentials{Request: Request{Transport: server.Client().Transport, Timeout: time.Minute, URL: server.URL + "/token", ClientID: "app", Secret: "s"}}
+	c := &ClientCredentials{Request: Request{Transport: server.Client().Transport, Timeout: testwait.Limit, URL: server.URL + "/token", ClientID: "app", Secret: "s"}}
 	if _, err := c.Token(t.Context(), time.Unix(0, 0)); err == nil || strings.Contains(err.Error(), "hunter2") {
 		t.Errorf("got %v", err)
 	}
