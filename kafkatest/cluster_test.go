@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"barnabas/internal/base/testwait"
 )
 
 // clusterClient notices a new leader sooner than a client with default settings.
@@ -22,7 +24,7 @@ func TestClusterKeepsRecordsThroughStopsAndCrashes(t *testing.T) {
 	var want []string
 	write := func(value string) {
 		t.Helper()
-		if err := producer.ProduceSync(testContext(t), kgo.StringRecord(value)).FirstErr(); err != nil {
+		if err := producer.ProduceSync(testwait.Context(t), kgo.StringRecord(value)).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
 		want = append(want, value)
@@ -56,7 +58,7 @@ func TestClusterKeepsRecordsThroughStopsAndCrashes(t *testing.T) {
 	write("after all crashed")
 	consumer := clusterClient(t, c, kgo.ConsumeTopics("a"))
 	var got []string
-	for ctx := testContext(t); len(got) < len(want) && ctx.Err() == nil; {
+	for ctx := testwait.Context(t); len(got) < len(want) && ctx.Err() == nil; {
 		consumer.PollFetches(ctx).EachRecord(func(r *kgo.Record) { got = append(got, string(r.Value)) })
 	}
 	if !slices.Equal(got, want) || c.Node(c.Controller()) == nil {

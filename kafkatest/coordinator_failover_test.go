@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/kafkatest"
 )
 
@@ -24,7 +25,6 @@ import (
 type failover struct {
 	*kafkatest.Cluster
 	t     *testing.T
-	ctx   context.Context
 	fault func(*kafkatest.Node) error
 }
 
@@ -36,9 +36,7 @@ func withEachFault(t *testing.T, test func(*failover)) {
 	for name, fault := range map[string]func(*kafkatest.Node) error{"stop": (*kafkatest.Node).Stop, "crash": (*kafkatest.Node).Crash} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-			defer cancel()
-			test(&failover{t: t, ctx: ctx, fault: fault, Cluster: kafkatest.StartCluster(t, 3, kafkatest.Topic("t", failoverPartitions),
+			test(&failover{t: t, fault: fault, Cluster: kafkatest.StartCluster(t, 3, kafkatest.Topic("t", failoverPartitions),
 				kafkatest.Config("offsets.topic.num.partitions", "1"), kafkatest.Config("transaction.state.log.num.partitions", "1"),
 				kafkatest.Config("group.consumer.min.heartbeat.interval.ms", "100"), kafkatest.Config("group.consumer.heartbeat.interval.ms", "100"))})
 		})
@@ -52,21 +50,10 @@ func (f *failover) check(err error) {
 	}
 }
 
-// retry calls try until it succeeds.
-func (f *failover) retry(what string, try func() error) {
-	f.t.Helper()
-	for err := try(); err != nil; err = try() {
-		if f.ctx.Err() != nil {
-			f.t.Fatalf("%s: %v", what, err)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
-}
-
 func (f *failover) client(opts ...kgo.Opt) *kgo.Client {
 	f.t.Helper()
 	cl, err := kgo.NewClient(append(opts, kgo.SeedBrokers(f.Addrs()...), kgo.DefaultProduceTopic("t"), kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		kgo.MetadataMinAge(10*time.Millisecond), kgo.RequestRetries(10_000), kgo.RetryTimeout(time.Minute), kgo.FetchMaxWait(100*time.Millisecond),
+		kgo.MetadataMinAge(10*time.Millisecond), kgo.RequestRetries(10_000), kgo.RetryTimeout(testwait.Limit), kgo.FetchMaxWait(100*time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }))...)
 	f.check(err)
 	f.t.Cleanup(cl.Close)
@@ -80,7 +67,7 @@ func (f *failover) write(cl *kgo.Client, value string) {
 	for p := range int32(failoverPartitions) {
 		records = append(records, &kgo.Record{Partition: p, Value: []byte(value)})
 	}
-	f.check(cl.ProduceSync(f.ctx, records...).FirstErr())
+	f.check(cl.ProduceSync(testwait.Context(f.t), records...).FirstErr())
 }
 
 // without runs during while the leader of an internal topic is down, and then waits until
@@ -92,9 +79,9 @@ func (f *failover) without(topic string, during func()) {
 	during()
 	f.check(coordinator.Restart())
 	admin := f.client()
-	f.retry("full ISRs", func() error {
+	testwait.NoError(f.t, "full ISRs", func() error {
 		for id := range 3 {
-			resp, err := admin.Broker(id+1).Request(f.ctx, kmsg.NewPtrMetadataRequest())
+			resp, err := admin.Broker(id+1).Request(testwait.Context(f.t), kmsg.NewPtrMetadataRequest())
 			if err != nil {
 				admin.ForceMetadataRefresh()
 				return err
@@ -113,12 +100,12 @@ func (f *failover) without(topic string, during func()) {
 func (f *failover) wantCommitted(group string, want int64) {
 	f.t.Helper()
 	var offsets kadm.OffsetResponses
-	f.retry("offsets of "+group, func() error {
+	testwait.NoError(f.t, "offsets of "+group, func() error {
 		// A client of its own: franz-go keeps sending OffsetFetch to a coordinator that is down.
 		cl, err := kgo.NewClient(kgo.SeedBrokers(f.Addrs()...), kgo.RequestRetries(0))
 		f.check(err)
 		defer cl.Close()
-		offsets, err = kadm.NewClient(cl).FetchOffsets(kadm.RequireStable(f.ctx), group)
+		offsets, err = kadm.NewClient(cl).FetchOffsets(kadm.RequireStable(testwait.Context(f.t)), group)
 		return errors.Join(err, offsets.Error())
 	})
 	for p := range int32(failoverPartitions) {
@@ -144,7 +131,7 @@ func TestGroupsKeepMembersAndOffsetsWhenTheirCoordinatorFails(t *testing.T) {
 			f.write(producer, fmt.Sprint(rounds))
 			for group, cl := range members {
 				for read := 0; read < failoverPartitions; {
-					fetches := cl.PollFetches(f.ctx)
+					fetches := cl.PollFetches(testwait.Context(f.t))
 					f.check(fetches.Err())
 					for _, r := range fetches.Records() {
 						read++
@@ -153,7 +140,7 @@ func TestGroupsKeepMembersAndOffsetsWhenTheirCoordinatorFails(t *testing.T) {
 						}
 					}
 				}
-				f.check(cl.CommitUncommittedOffsets(f.ctx))
+				f.check(cl.CommitUncommittedOffsets(testwait.Context(f.t)))
 				identity := fmt.Sprint(cl.GroupMetadata())
 				if rounds > 0 && identity != identities[group] {
 					f.t.Errorf("the member of group %s was %s and is %s", group, identities[group], identity)
@@ -163,7 +150,7 @@ func TestGroupsKeepMembersAndOffsetsWhenTheirCoordinatorFails(t *testing.T) {
 			rounds++
 		}
 		round()
-		types, err := kadm.NewClient(producer).ListGroupsByType(f.ctx, []string{"consumer"})
+		types, err := kadm.NewClient(producer).ListGroupsByType(testwait.Context(f.t), []string{"consumer"})
 		f.check(err)
 		if !slices.Equal(types.Groups(), []string{"consumer"}) {
 			f.t.Fatalf("groups of the consumer protocol: %v", types.Groups())
@@ -211,11 +198,11 @@ func (p transactor) begin(value string, offset int64) {
 	f.t.Helper()
 	f.check(p.BeginTransaction())
 	f.write(p.Client, p.id+" "+value)
-	id, epoch, err := p.ProducerID(f.ctx)
+	id, epoch, err := p.ProducerID(testwait.Context(f.t))
 	f.check(err)
 	if p.id == "v1" {
-		f.retry("AddOffsetsToTxn", func() error {
-			resp, err := (&kmsg.AddOffsetsToTxnRequest{TransactionalID: p.id, ProducerID: id, ProducerEpoch: epoch, Group: p.id}).RequestWith(f.ctx, p)
+		testwait.NoError(f.t, "AddOffsetsToTxn", func() error {
+			resp, err := (&kmsg.AddOffsetsToTxnRequest{TransactionalID: p.id, ProducerID: id, ProducerEpoch: epoch, Group: p.id}).RequestWith(testwait.Context(f.t), p)
 			if err != nil {
 				return err
 			}
@@ -231,8 +218,8 @@ func (p transactor) begin(value string, offset int64) {
 	for partition := range int32(failoverPartitions) {
 		req.Topics[0].Partitions = append(req.Topics[0].Partitions, kmsg.TxnOffsetCommitRequestTopicPartition{Partition: partition, Offset: offset, LeaderEpoch: -1})
 	}
-	f.retry("TxnOffsetCommit", func() error {
-		resp, err := req.RequestWith(f.ctx, p)
+	testwait.NoError(f.t, "TxnOffsetCommit", func() error {
+		resp, err := req.RequestWith(testwait.Context(f.t), p)
 		if err != nil {
 			return err
 		}
@@ -252,7 +239,7 @@ func TestTransactionsEndAsDecidedWhenTheirCoordinatorsFail(t *testing.T) {
 		}
 		commit := func(value string) {
 			for _, p := range producers {
-				f.check(p.EndTransaction(f.ctx, kgo.TryCommit))
+				f.check(p.EndTransaction(testwait.Context(f.t), kgo.TryCommit))
 				want = append(want, p.id+" "+value)
 			}
 		}
@@ -270,7 +257,7 @@ func TestTransactionsEndAsDecidedWhenTheirCoordinatorsFail(t *testing.T) {
 		})
 		f.without("__consumer_offsets", func() {
 			for _, p := range producers {
-				f.check(p.EndTransaction(f.ctx, kgo.TryAbort))
+				f.check(p.EndTransaction(testwait.Context(f.t), kgo.TryAbort))
 			}
 			wantCommitted(1)
 		})
@@ -283,7 +270,7 @@ func TestTransactionsEndAsDecidedWhenTheirCoordinatorsFail(t *testing.T) {
 		reader := f.client(kgo.ConsumeTopics("t"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 		got := make([][]string, failoverPartitions)
 		for slices.ContainsFunc(got, func(values []string) bool { return !slices.Contains(values, "end") }) {
-			fetches := reader.PollFetches(f.ctx)
+			fetches := reader.PollFetches(testwait.Context(f.t))
 			f.check(fetches.Err())
 			fetches.EachRecord(func(r *kgo.Record) { got[r.Partition] = append(got[r.Partition], string(r.Value)) })
 		}

@@ -3,10 +3,11 @@ package kafkatest
 import (
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/base/testwait"
 )
 
 // awaitPartition waits until partition 0 of a topic meets a condition.
@@ -14,12 +15,11 @@ func awaitPartition(t *testing.T, cl *kgo.Client, topic, what string, ok func(km
 	t.Helper()
 	req := kmsg.NewPtrMetadataRequest()
 	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
-	for ctx := testContext(t); ctx.Err() == nil; time.Sleep(5 * time.Millisecond) {
-		if resp, err := req.RequestWith(ctx, cl); err == nil && len(resp.Topics[0].Partitions) > 0 && ok(resp.Topics[0].Partitions[0]) {
-			return
-		}
-	}
-	t.Fatalf("gave up waiting for %s", what)
+	ctx := testwait.Context(t)
+	testwait.Until(t, what, func() bool {
+		resp, err := req.RequestWith(ctx, cl)
+		return err == nil && len(resp.Topics[0].Partitions) > 0 && ok(resp.Topics[0].Partitions[0])
+	})
 }
 
 func reassign(t *testing.T, cl *kgo.Client, topic string, target ...int32) {
@@ -27,7 +27,7 @@ func reassign(t *testing.T, cl *kgo.Client, topic string, target ...int32) {
 	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 	req.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: topic,
 		Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: target}}}}
-	resp, err := req.RequestWith(testContext(t), cl)
+	resp, err := req.RequestWith(testwait.Context(t), cl)
 	if err != nil || resp.ErrorCode != 0 || resp.Topics[0].Partitions[0].ErrorCode != 0 {
 		t.Fatalf("reassignment to %v: %+v, %v", target, resp, err)
 	}
@@ -60,14 +60,14 @@ func TestFailoverDoesNotWaitForTheSession(t *testing.T) {
 		}
 		reassign(t, cl, "a", victim, victim%3+1, (victim+1)%3+1)
 		awaitPartition(t, cl, "a", "the preferred leader", func(p kmsg.MetadataResponseTopicPartition) bool {
-			_, err := kmsg.NewPtrElectLeadersRequest().RequestWith(testContext(t), cl)
+			_, err := kmsg.NewPtrElectLeadersRequest().RequestWith(testwait.Context(t), cl)
 			return err == nil && p.Leader == victim
 		})
 		if err := step.end(c.Node(int(victim))); err != nil {
 			t.Fatal(err)
 		}
 		awaitPartition(t, cl, "a", "another leader", func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader > 0 && p.Leader != victim })
-		if err := cl.ProduceSync(testContext(t), kgo.StringRecord("x")).FirstErr(); err != nil {
+		if err := cl.ProduceSync(testwait.Context(t), kgo.StringRecord("x")).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
 		if err := c.Node(int(victim)).Restart(); err != nil {
@@ -83,7 +83,7 @@ func TestReassignmentMovesRecordsAndChangesTheReplicationFactor(t *testing.T) {
 	var want []string
 	for _, target := range [][]int32{{1}, {2, 3}, {3, 1, 2}, {1}} {
 		want = append(want, string(rune('a'+len(want))))
-		if err := cl.ProduceSync(testContext(t), kgo.StringRecord(want[len(want)-1])).FirstErr(); err != nil {
+		if err := cl.ProduceSync(testwait.Context(t), kgo.StringRecord(want[len(want)-1])).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
 		reassign(t, cl, "a", target...)
@@ -93,7 +93,7 @@ func TestReassignmentMovesRecordsAndChangesTheReplicationFactor(t *testing.T) {
 	}
 	consumer := clusterClient(t, c, kgo.ConsumeTopics("a"))
 	var got []string
-	for ctx := testContext(t); len(got) < len(want) && ctx.Err() == nil; {
+	for ctx := testwait.Context(t); len(got) < len(want) && ctx.Err() == nil; {
 		consumer.PollFetches(ctx).EachRecord(func(r *kgo.Record) { got = append(got, string(r.Value)) })
 	}
 	if !slices.Equal(got, want) {

@@ -2,7 +2,6 @@ package kafkatest
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -19,6 +18,7 @@ import (
 	"go.uber.org/goleak"
 
 	"barnabas/internal/base/testrun"
+	"barnabas/internal/base/testwait"
 )
 
 func TestMain(m *testing.M) {
@@ -36,17 +36,11 @@ func newClient(t *testing.T, n *Node, more ...kgo.Opt) *kgo.Client {
 	return c
 }
 
-func testContext(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	t.Cleanup(cancel)
-	return ctx
-}
-
 func produce(t *testing.T, n *Node, topic string, values ...string) {
 	t.Helper()
 	c := newClient(t, n, kgo.DefaultProduceTopic(topic))
 	for _, v := range values {
-		if err := c.ProduceSync(testContext(t), kgo.StringRecord(v)).FirstErr(); err != nil {
+		if err := c.ProduceSync(testwait.Context(t), kgo.StringRecord(v)).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -57,7 +51,7 @@ func consume(t *testing.T, n *Node, topic string, count int) (values []string) {
 	t.Helper()
 	c := newClient(t, n, kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	for len(values) < count {
-		fetches := c.PollFetches(testContext(t))
+		fetches := c.PollFetches(testwait.Context(t))
 		if err := fetches.Err(); err != nil {
 			t.Fatal(err)
 		}
@@ -109,20 +103,20 @@ func TestTopicsAndConfigs(t *testing.T) {
 	n := Start(t, Topic("a", 3, "cleanup.policy=compact", "retention.ms=5"), Topic("b", 1), Topic("d", 0),
 		Config("num.partitions", "7"), Config("barnabas.admin.listener", "127.0.0.1:0"))
 	adm := kadm.NewClient(newClient(t, n))
-	topics, err := adm.ListTopics(testContext(t))
+	topics, err := adm.ListTopics(testwait.Context(t))
 	if err != nil {
 		t.Fatal(err)
 	}
 	if len(topics["a"].Partitions) != 3 || len(topics["b"].Partitions) != 1 || len(topics["d"].Partitions) != 7 {
 		t.Errorf("topics %v", topics)
 	}
-	if _, err := adm.CreateTopic(testContext(t), -1, -1, nil, "c"); err != nil {
+	if _, err := adm.CreateTopic(testwait.Context(t), -1, -1, nil, "c"); err != nil {
 		t.Fatal(err)
 	}
-	if topics, err = adm.ListTopics(testContext(t), "c"); err != nil || len(topics["c"].Partitions) != 7 {
+	if topics, err = adm.ListTopics(testwait.Context(t), "c"); err != nil || len(topics["c"].Partitions) != 7 {
 		t.Errorf("num.partitions=7: %v, %v", topics, err)
 	}
-	configs, err := adm.DescribeTopicConfigs(testContext(t), "a")
+	configs, err := adm.DescribeTopicConfigs(testwait.Context(t), "a")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -133,7 +127,7 @@ func TestTopicsAndConfigs(t *testing.T) {
 	if got["cleanup.policy"] != "compact" || got["retention.ms"] != "5" {
 		t.Errorf("configs %v", got)
 	}
-	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: patience}
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: testwait.Limit}
 	resp, err := client.Get("http://" + n.AdminAddr() + "/readyz")
 	if err != nil {
 		t.Fatal(err)
@@ -148,13 +142,13 @@ func TestTopicsAndConfigs(t *testing.T) {
 func TestATopicThatWasDeletedStaysSo(t *testing.T) {
 	n := Start(t, Topic("a", 1))
 	c := newClient(t, n)
-	if _, err := kadm.NewClient(c).DeleteTopic(testContext(t), "a"); err != nil {
+	if _, err := kadm.NewClient(c).DeleteTopic(testwait.Context(t), "a"); err != nil {
 		t.Fatal(err)
 	}
 	if err := n.Restart(); err != nil {
 		t.Fatal(err)
 	}
-	if topics, err := kadm.NewClient(c).ListTopics(testContext(t)); err != nil || len(topics) != 0 {
+	if topics, err := kadm.NewClient(c).ListTopics(testwait.Context(t)); err != nil || len(topics) != 0 {
 		t.Errorf("topics %v, %v", topics, err)
 	}
 }
@@ -209,7 +203,7 @@ func TestNothingIsLeft(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if err := c.Ping(testContext(t)); err != nil {
+				if err := c.Ping(testwait.Context(t)); err != nil {
 					t.Fatal(err)
 				}
 				if err := errors.Join(n.Restart(), n.Stop(), n.Stop()); err != nil {

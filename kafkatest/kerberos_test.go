@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/security/credentials/ca/catest"
 	"barnabas/internal/security/credentials/jaas"
 	"barnabas/internal/security/credentials/kerberos/kerberostest"
@@ -43,8 +44,7 @@ func testKerberosBetweenNodesAndFromClients(t *testing.T, d kerberostest.Dialect
 	cluster := kafkatest.StartCluster(t, 2, kafkatest.Topic("t", 1, "min.insync.replicas=2"),
 		kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT"), kafkatest.Config("sasl.kerberos.service.name", "kafka"),
 		kafkatest.Config("listener.name.plaintext.gssapi.sasl.jaas.config", module), kafkatest.Config("listener.name.controller.gssapi.sasl.jaas.config", module))
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
+	ctx := testwait.Context(t)
 	user := map[string]string{"security.protocol": "SASL_PLAINTEXT", "sasl.kerberos.service.name": "kafka"}
 	noError(t, securedClient(t, cluster.Addrs(), user).ProduceSync(ctx, &kgo.Record{Topic: "t"}).FirstErr())
 	user["sasl.jaas.config"] = kerberosModule(t, kerberosUser, kerberostest.KeyOf(kerberosUser))
@@ -64,8 +64,7 @@ func TestProducerWaitsForTheKDC(t *testing.T) {
 		kafkatest.Config("sasl.kerberos.service.name", "kafka"), kafkatest.Config("sasl.jaas.config", kerberosModule(t, node, kerberostest.KeyOf(node))))
 	user := client.Properties{"bootstrap.servers": n.Addr(), "security.protocol": "SASL_PLAINTEXT", "sasl.kerberos.service.name": "kafka",
 		"sasl.jaas.config": kerberosModule(t, kerberosUser, kerberostest.KeyOf(kerberosUser))}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
+	ctx := testwait.Context(t)
 	// The tickets expire at once, so each connection needs the KDC.
 	var down atomic.Bool
 	kdc.Change(func(r *kerberostest.Reply) []byte {
@@ -87,9 +86,11 @@ func TestProducerWaitsForTheKDC(t *testing.T) {
 	kdc.Requests()
 	sent := make(chan error, 1)
 	producer.Send(ctx, client.ProducerRecord{Topic: "t"}, func(_ client.RecordMetadata, err error) { sent <- err })
-	for attempts := 0; attempts < 2 && len(sent) == 0 && ctx.Err() == nil; time.Sleep(10 * time.Millisecond) {
+	attempts := 0
+	testwait.Until(t, "two requests to the KDC", func() bool {
 		attempts += len(kdc.Requests())
-	}
+		return attempts >= 2 || len(sent) > 0
+	})
 	down.Store(false)
 	noError(t, errors.Join(<-sent, producer.Close()))
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/kraft/metalog"
@@ -45,7 +46,7 @@ func startLastLeader(t *testing.T, replicas []int32, options ...Option) *lastLea
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "t", NumPartitions: -1, ReplicationFactor: -1,
 		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}}}}
-	resp, err := req.RequestWith(testContext(t), l.client)
+	resp, err := req.RequestWith(testwait.Context(t), l.client)
 	if err != nil || resp.Topics[0].ErrorCode != 0 {
 		t.Fatalf("creating the topic: %+v, %v", resp, err)
 	}
@@ -59,7 +60,7 @@ func (l *lastLeader) produce(n int) {
 		l.values = append(l.values, value)
 		records = append(records, kgo.StringRecord(value))
 	}
-	must(l.t, l.client.ProduceSync(testContext(l.t), records...).FirstErr())
+	must(l.t, l.client.ProduceSync(testwait.Context(l.t), records...).FirstErr())
 }
 
 func (l *lastLeader) stop(ids ...int) {
@@ -77,7 +78,7 @@ func (l *lastLeader) start(ids ...int) {
 func (l *lastLeader) disableELR() {
 	req := kmsg.NewPtrUpdateFeaturesRequest()
 	req.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: "eligible.leader.replicas.version", UpgradeType: 2}}
-	resp, err := req.RequestWith(testContext(l.t), l.client)
+	resp, err := req.RequestWith(testwait.Context(l.t), l.client)
 	if err != nil || resp.ErrorCode != 0 {
 		l.t.Fatalf("disabling eligible leader replicas: %+v, %v", resp, err)
 	}
@@ -95,7 +96,7 @@ func (l *lastLeader) expectWhole(replicas int) {
 	req.ReplicaID = -2
 	req.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: "t", Partitions: []kmsg.ListOffsetsRequestTopicPartition{{CurrentLeaderEpoch: -1, Timestamp: -1}}}}
 	for id := 1; id <= replicas; id++ {
-		resp, err := req.RequestWith(testContext(l.t), newClient(l.t, l.Node(id)).SeedBrokers()[0])
+		resp, err := req.RequestWith(testwait.Context(l.t), newClient(l.t, l.Node(id)).SeedBrokers()[0])
 		must(l.t, err)
 		if p := resp.Topics[0].Partitions[0]; p.Offset != int64(len(l.values)) {
 			l.t.Fatalf("broker %d has %d of %d records (%v)", id, p.Offset, len(l.values), kafka.ErrorCode(p.ErrorCode))
@@ -116,7 +117,7 @@ func (l *lastLeader) expectOffline() {
 // leader nor a candidate.
 func (l *lastLeader) awaitOperator(replicas int) {
 	var p *image.Partition
-	awaitTrue(l.t, "all replicas are online", func() bool {
+	testwait.Until(l.t, "all replicas are online", func() bool {
 		img := nodeOf(l.newest()).Image()
 		p = img.Topics.ByName("t").Partition(0)
 		for id := kafka.BrokerID(1); int(id) <= replicas; id++ {
@@ -133,7 +134,7 @@ func (l *lastLeader) awaitOperator(replicas int) {
 }
 
 func (l *lastLeader) electUncleanly() {
-	results, err := kadm.NewClient(l.client).ElectLeaders(testContext(l.t), kadm.ElectLiveReplica, kadm.TopicsSet{"t": {0: {}}})
+	results, err := kadm.NewClient(l.client).ElectLeaders(testwait.Context(l.t), kadm.ElectLiveReplica, kadm.TopicsSet{"t": {0: {}}})
 	must(l.t, err)
 	must(l.t, results["t"][0].Err)
 }
@@ -214,9 +215,9 @@ func TestReplacingAFailedDiskErasesNoOtherReplica(t *testing.T) {
 	for i := range int32(4) {
 		req.Topics[0].ReplicaAssignment = append(req.Topics[0].ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: i, Replicas: []int32{1}})
 	}
-	_, err := req.RequestWith(testContext(t), l.client)
+	_, err := req.RequestWith(testwait.Context(t), l.client)
 	must(t, err)
-	awaitTrue(t, "the partition has no leader", func() bool { return l.Leader("t", 0) <= 0 })
+	testwait.Until(t, "the partition has no leader", func() bool { return l.Leader("t", 0) <= 0 })
 	l.start(2)
 	l.stop(1)
 
@@ -283,15 +284,15 @@ func TestComparingLogsNeedsNoPermissionForTheTopic(t *testing.T) {
 		Config("super.users", "User:ANONYMOUS;User:admin"), Config("allow.everyone.if.no.acl.found", "true"))
 	defer crashAll(t, c)
 	cl := clusterClient(t, c, kgo.SASL(plain.Auth{User: "admin", Pass: "p"}.AsMechanism()), kgo.DefaultProduceTopic("t"))
-	_, err := kadm.NewClient(cl).CreateACLs(testContext(t), kadm.NewACLs().Topics("t").ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:other").Operations(kadm.OpRead))
+	_, err := kadm.NewClient(cl).CreateACLs(testwait.Context(t), kadm.NewACLs().Topics("t").ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:other").Operations(kadm.OpRead))
 	must(t, err)
-	must(t, cl.ProduceSync(testContext(t), kgo.StringRecord("before")).FirstErr())
+	must(t, cl.ProduceSync(testwait.Context(t), kgo.StringRecord("before")).FirstErr())
 	crashAll(t, c)
 	for id := 1; id <= 3; id++ {
 		must(t, c.Node(id).Restart())
 	}
 	after := kgo.StringRecord("after")
-	must(t, cl.ProduceSync(testContext(t), after).FirstErr())
+	must(t, cl.ProduceSync(testwait.Context(t), after).FirstErr())
 	if after.Offset != 1 {
 		t.Errorf("the second record has the offset %d", after.Offset)
 	}

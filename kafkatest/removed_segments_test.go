@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 )
 
@@ -80,14 +81,14 @@ func (c *slipCluster) write(batches int) {
 			value := fmt.Sprint("value-", len(c.values))
 			c.values = append(c.values, value)
 			for _, topic := range c.topics {
-				cl.Produce(testContext(c.t), &kgo.Record{Topic: topic, Key: []byte(value), Value: []byte(value)}, func(_ *kgo.Record, err error) {
+				cl.Produce(testwait.Context(c.t), &kgo.Record{Topic: topic, Key: []byte(value), Value: []byte(value)}, func(_ *kgo.Record, err error) {
 					if err != nil {
 						c.t.Error(err)
 					}
 				})
 			}
 		}
-		must(c.t, cl.Flush(testContext(c.t)))
+		must(c.t, cl.Flush(testwait.Context(c.t)))
 	}
 	awaitFullISR(c.t, c.Cluster, c.topics...)
 	for _, topic := range c.topics {
@@ -156,7 +157,7 @@ func TestOldestSegmentIsRepairedFromTheLogStartOn(t *testing.T) {
 			if deleted > 0 {
 				var before kadm.Offsets
 				before.AddOffset("oldest", 0, int64(deleted), -1)
-				responses, err := kadm.NewClient(clusterClient(t, c.Cluster)).DeleteRecords(testContext(t), before)
+				responses, err := kadm.NewClient(clusterClient(t, c.Cluster)).DeleteRecords(testwait.Context(t), before)
 				must(t, err)
 				must(t, responses.Error())
 				stop = (*Node).Stop

@@ -11,7 +11,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -21,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/security/credentials/jaas"
 )
@@ -70,15 +70,6 @@ func must(t *testing.T, err error) {
 	}
 }
 
-func awaitTrue(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !done(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting until %s", what)
-		}
-	}
-}
-
 // partitionFiles returns the paths and contents of the files of a kind that are not empty.
 func partitionFiles(n *Node, topic, suffix string) (paths []string, contents [][]byte) {
 	dir := path.Join(memoryDir, topic+"-0")
@@ -103,7 +94,7 @@ func logBytes(n *Node, topic string) []byte {
 func awaitLogs(t *testing.T, c *Cluster, topic string, want []byte) {
 	t.Helper()
 	for _, n := range c.nodes {
-		awaitTrue(t, fmt.Sprintf("%s is right on %s", topic, n.Addr()), func() bool { return bytes.Equal(logBytes(n, topic), want) })
+		testwait.Until(t, fmt.Sprintf("%s is right on %s", topic, n.Addr()), func() bool { return bytes.Equal(logBytes(n, topic), want) })
 	}
 }
 
@@ -112,7 +103,7 @@ func (f bitFlip) apply(t *testing.T, n *Node, topic string) (gone func() bool) {
 	t.Helper()
 	var paths []string
 	var contents [][]byte
-	awaitTrue(t, topic+" has a file "+f.suffix, func() bool { paths, contents = partitionFiles(n, topic, f.suffix); return len(paths) > 0 })
+	testwait.Until(t, topic+" has a file "+f.suffix, func() bool { paths, contents = partitionFiles(n, topic, f.suffix); return len(paths) > 0 })
 	i := 0
 	if f.last {
 		i = len(paths) - 1
@@ -134,7 +125,7 @@ func (f bitFlip) apply(t *testing.T, n *Node, topic string) (gone func() bool) {
 // committed values of each.
 func writeTransactions(t *testing.T, c *Cluster, topics []string) (committed []string) {
 	cl := clusterClient(t, c, kgo.TransactionalID("writer"))
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	for i := range 6 {
 		must(t, cl.BeginTransaction())
 		for j := range 3 {
@@ -151,7 +142,7 @@ func writeTransactions(t *testing.T, c *Cluster, topics []string) (committed []s
 	}
 	expectCommitted(t, c, topics, committed) // the markers are written
 	// Until then, a coordinator that takes over writes the last markers again.
-	awaitTrue(t, "the last transaction is complete", func() bool {
+	testwait.Until(t, "the last transaction is complete", func() bool {
 		described, err := kadm.NewClient(cl).DescribeTransactions(ctx, "writer")
 		return err == nil && described["writer"].State == "CompleteCommit"
 	})
@@ -163,7 +154,7 @@ func expectCommitted(t *testing.T, c *Cluster, topics, want []string) {
 	cl := clusterClient(t, c, kgo.ConsumeTopics(topics...), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(50*time.Millisecond))
 	defer cl.Close()
 	got := map[string][]string{}
-	for n, ctx := 0, testContext(t); n < len(topics)*len(want); {
+	for n, ctx := 0, testwait.Context(t); n < len(topics)*len(want); {
 		fetches := cl.PollFetches(ctx)
 		must(t, fetches.Err())
 		fetches.EachRecord(func(r *kgo.Record) {
@@ -202,8 +193,8 @@ func metric(t *testing.T, prefix string, nodes ...*Node) (sum float64) {
 func awaitFullISR(t *testing.T, c *Cluster, topics ...string) {
 	t.Helper()
 	admin := kadm.NewClient(clusterClient(t, c))
-	awaitTrue(t, "all replicas are in sync", func() bool {
-		details, err := admin.ListTopicsWithInternal(testContext(t), topics...)
+	testwait.Until(t, "all replicas are in sync", func() bool {
+		details, err := admin.ListTopicsWithInternal(testwait.Context(t), topics...)
 		return err == nil && !slices.ContainsFunc(topics, func(topic string) bool { return len(details[topic].Partitions[0].ISR) < len(c.nodes) })
 	})
 }
@@ -219,7 +210,7 @@ func TestFlippedBitsAreRepairedWhileRunning(t *testing.T) {
 	c := StartCluster(t, 3, options...)
 	committed := writeTransactions(t, c, topics)
 	passes := metric(t, "barnabas_log_scrub_passes_total", c.nodes...)
-	awaitTrue(t, "the scrub has run", func() bool { return metric(t, "barnabas_log_scrub_passes_total", c.nodes...) > passes+3 })
+	testwait.Until(t, "the scrub has run", func() bool { return metric(t, "barnabas_log_scrub_passes_total", c.nodes...) > passes+3 })
 	if n := metric(t, "barnabas_log_repairs_total", c.nodes...); n > 0 {
 		t.Errorf("%v repairs of healthy logs", n)
 	}
@@ -233,16 +224,16 @@ func TestFlippedBitsAreRepairedWhileRunning(t *testing.T) {
 		gone[topic] = bitFlips[i/2].apply(t, c.Node((leaders[topic]-1+i%2)%3+1), topic)
 	}
 	for i, topic := range topics {
-		awaitTrue(t, topic+" is repaired", gone[topic])
+		testwait.Until(t, topic+" is repaired", gone[topic])
 		awaitLogs(t, c, topic, want[topic])
 		if i%2 == 0 && bitFlips[i/2].suffix == ".log" {
-			awaitTrue(t, topic+" has a new leader", func() bool { return c.Leader(topic, 0) != leaders[topic] })
+			testwait.Until(t, topic+" has a new leader", func() bool { return c.Leader(topic, 0) != leaders[topic] })
 		}
 	}
 	for kind, n := range map[string]float64{"segment": 14, "index": 6, "producer_snapshot": 2, "leader_epochs": 2, "partition_metadata": 2} {
-		awaitTrue(t, "the repairs are counted: "+kind, func() bool { return metric(t, `barnabas_log_repairs_total{kind="`+kind, c.nodes...) == n })
+		testwait.Until(t, "the repairs are counted: "+kind, func() bool { return metric(t, `barnabas_log_repairs_total{kind="`+kind, c.nodes...) == n })
 	}
-	awaitTrue(t, "no damage is left", func() bool { return metric(t, "barnabas_log_damaged_partitions", c.nodes...) == 0 })
+	testwait.Until(t, "no damage is left", func() bool { return metric(t, "barnabas_log_damaged_partitions", c.nodes...) == 0 })
 	awaitFullISR(t, c, topics...)
 	expectCommitted(t, c, topics, committed)
 }
@@ -265,14 +256,14 @@ func TestFlippedBitsAreRepairedAfterAStart(t *testing.T) {
 			want[topic] = logBytes(c.Node(c.Leader(topic, 0)), topic)
 			awaitLogs(t, c, topic, want[topic])
 		}
-		awaitTrue(t, "the epochs are written", func() bool { paths, _ := partitionFiles(c.Node(id), "epochs", "-checkpoint"); return len(paths) > 0 })
+		testwait.Until(t, "the epochs are written", func() bool { paths, _ := partitionFiles(c.Node(id), "epochs", "-checkpoint"); return len(paths) > 0 })
 		must(t, stop(c.Node(id)))
 		for _, f := range bitFlips {
 			gone[f.name] = f.apply(t, c.Node(id), f.name)
 		}
 		must(t, c.Node(id).Restart())
 		for _, topic := range topics {
-			awaitTrue(t, topic+" is repaired", gone[topic])
+			testwait.Until(t, topic+" is repaired", gone[topic])
 			awaitLogs(t, c, topic, want[topic])
 		}
 		awaitFullISR(t, c, topics...)
@@ -313,7 +304,7 @@ func TestLostBatchesOfASealedSegmentAreRepaired(t *testing.T) {
 	for _, topic := range topics {
 		awaitLogs(t, c, topic, want[topic])
 		aborted := func(n *Node) []byte { _, all := partitionFiles(n, topic, ".txnindex"); return slices.Concat(all...) }
-		awaitTrue(t, topic+" has its transaction index", func() bool { return bytes.Equal(aborted(n), aborted(c.Node(2))) })
+		testwait.Until(t, topic+" has its transaction index", func() bool { return bytes.Equal(aborted(n), aborted(c.Node(2))) })
 	}
 	expectCommitted(t, c, topics, committed)
 }
@@ -330,7 +321,7 @@ func TestDamageDoesNotSpreadToAFollower(t *testing.T) {
 	}
 	c := StartCluster(t, 3, options...)
 	writeOne := clusterClient(t, c, kgo.TransactionalID("first"))
-	_, _, err := writeOne.ProducerID(testContext(t)) // creates the internal topic while all brokers are up
+	_, _, err := writeOne.ProducerID(testwait.Context(t)) // creates the internal topic while all brokers are up
 	must(t, err)
 	must(t, c.Node(3).Stop())
 	writeTransactions(t, c, topics)
@@ -355,12 +346,12 @@ func TestDamageWithoutACopyIsLeftAndNotServed(t *testing.T) {
 	produce(t, n, "a", "zero", "one", "two")
 	bitFlip{suffix: ".log", at: 140, mask: 1}.apply(t, n, "a")
 	damaged := logBytes(n, "a")
-	awaitTrue(t, "the damage is reported", func() bool { return metric(t, "barnabas_log_damaged_partitions", n) == 1 })
+	testwait.Until(t, "the damage is reported", func() bool { return metric(t, "barnabas_log_damaged_partitions", n) == 1 })
 	if last := metric(t, `barnabas_log_damaged_last_offset{partition="0",topic="a"}`, n); last != 1 {
 		t.Errorf("the last damaged offset is %v", last)
 	}
 	cl := newClient(t, n)
-	topics, err := kadm.NewClient(cl).ListTopics(testContext(t), "a")
+	topics, err := kadm.NewClient(cl).ListTopics(testwait.Context(t), "a")
 	must(t, err)
 	for offset, want := range []string{"zero", "", "two"} {
 		q := kmsg.NewPtrFetchRequest()
@@ -368,7 +359,7 @@ func TestDamageWithoutACopyIsLeftAndNotServed(t *testing.T) {
 		p.FetchOffset = int64(offset)
 		p.PartitionMaxBytes = 1 << 20
 		q.Topics = []kmsg.FetchRequestTopic{{Topic: "a", TopicID: topics["a"].ID, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
-		a, err := q.RequestWith(testContext(t), cl.SeedBrokers()[0])
+		a, err := q.RequestWith(testwait.Context(t), cl.SeedBrokers()[0])
 		must(t, err)
 		got := a.Topics[0].Partitions[0]
 		if corrupt := got.ErrorCode == kerr.CorruptMessage.Code; corrupt != (want == "") || (!corrupt && !bytes.HasSuffix(got.RecordBatches, []byte(want+"\x00"))) {
@@ -381,32 +372,19 @@ func TestDamageWithoutACopyIsLeftAndNotServed(t *testing.T) {
 	produce(t, n, "a", "three")
 }
 
-// lineWatch notes that a log line has had a text.
-type lineWatch struct {
-	text string
-	seen atomic.Bool
-}
-
-func (w *lineWatch) Write(line []byte) (int, error) {
-	if bytes.Contains(line, []byte(w.text)) {
-		w.seen.Store(true)
-	}
-	return len(line), nil
-}
-
 func TestSoleReplicaDecidesBetweenBatchAndHistory(t *testing.T) {
 	t.Parallel()
-	givenUp := &lineWatch{text: "no healthy copy of offsets [1, 1]"}
-	n := Start(t, repairOptions(smallTopic("batch"), smallTopic("history"), Logger(slog.New(slog.NewTextHandler(givenUp, nil))))...)
+	log := &testwait.Log{}
+	n := Start(t, repairOptions(smallTopic("batch"), smallTopic("history"), Logger(slog.New(slog.NewTextHandler(log, nil))))...)
 	produce(t, n, "batch", "zero", "one", "two")
 	produce(t, n, "history", "zero")
 	must(t, n.Stop())
 	bitFlip{suffix: ".log", at: 72 + 14, mask: 1}.apply(t, n, "batch")
 	gone := bitFlip{suffix: "leader-epoch-checkpoint", at: 4, mask: 1}.apply(t, n, "history")
 	must(t, n.Restart())
-	awaitTrue(t, "the history is rebuilt", gone)
-	awaitTrue(t, "the attempt to repair the batch has ended", givenUp.seen.Load)
-	awaitTrue(t, "only the batch is damaged", func() bool { return metric(t, "barnabas_log_damaged_partitions", n) == 1 })
+	testwait.Until(t, "the history is rebuilt", gone)
+	log.Await(t, "no healthy copy of offsets [1, 1]") // the attempt to repair the batch has ended
+	testwait.Until(t, "only the batch is damaged", func() bool { return metric(t, "barnabas_log_damaged_partitions", n) == 1 })
 	if got := consume(t, n, "history", 1); got[0] != "zero" {
 		t.Errorf("got %q", got)
 	}
@@ -429,13 +407,13 @@ func TestCompactedReplicaDoesNotResurrectAKey(t *testing.T) {
 	for _, x := range cases {
 		written := 0
 		write := func(key string, value []byte) {
-			must(t, cl.ProduceSync(testContext(t), &kgo.Record{Topic: x.topic, Key: []byte(key), Value: value}).FirstErr())
+			must(t, cl.ProduceSync(testwait.Context(t), &kgo.Record{Topic: x.topic, Key: []byte(key), Value: value}).FirstErr())
 		}
 		write("deleted", []byte("old"))
 		write("kept", []byte("for ever"))
 		write("deleted", nil)
 		has := func(id int, text string) bool { return bytes.Contains(logBytes(c.Node(id), x.topic), []byte(text)) }
-		awaitTrue(t, "the key is compacted away", func() bool {
+		testwait.Until(t, "the key is compacted away", func() bool {
 			write("filler", bytes.Repeat([]byte{'x'}, 300))
 			written++
 			return written > 5 && !has(2, "deleted") && !has(3, "deleted")
@@ -448,7 +426,7 @@ func TestCompactedReplicaDoesNotResurrectAKey(t *testing.T) {
 		}
 		repairs := metric(t, `barnabas_log_repairs_total{kind="segment`, n)
 		bitFlip{suffix: ".log", at: bytes.LastIndex(logBytes(n, x.topic), []byte(x.text)), mask: 1}.apply(t, n, x.topic)
-		awaitTrue(t, x.topic+" is repaired", func() bool { return metric(t, `barnabas_log_repairs_total{kind="segment`, n) == repairs+1 })
+		testwait.Until(t, x.topic+" is repaired", func() bool { return metric(t, `barnabas_log_repairs_total{kind="segment`, n) == repairs+1 })
 		if got := logBytes(n, x.topic); bytes.Count(got, []byte("eleted"))%2 != 0 || (x.damaged == 1 && has(1, "eleted")) || !has(x.damaged, "for ever") {
 			t.Errorf("topic %s: node %d has %q", x.topic, x.damaged, got)
 		}
@@ -461,10 +439,10 @@ func TestCoordinatorLoadsAfterARepair(t *testing.T) {
 	const topic = "__consumer_offsets"
 	c := StartCluster(t, 3, repairOptions(Topic("a", 1), Config("barnabas.scrub.enable", "false"))...)
 	admin := kadm.NewClient(clusterClient(t, c))
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	var offsets kadm.Offsets
 	offsets.AddOffset("a", 0, 42, -1)
-	awaitTrue(t, "the offset is committed", func() bool { return admin.CommitAllOffsets(ctx, "g", offsets) == nil })
+	testwait.Until(t, "the offset is committed", func() bool { return admin.CommitAllOffsets(ctx, "g", offsets) == nil })
 	leader := c.Leader(topic, 0)
 	want := logBytes(c.Node(leader), topic)
 	awaitLogs(t, c, topic, want)
@@ -474,7 +452,7 @@ func TestCoordinatorLoadsAfterARepair(t *testing.T) {
 		}
 	}
 	must(t, c.Node(leader).Restart())
-	awaitTrue(t, "the offset is served", func() bool {
+	testwait.Until(t, "the offset is served", func() bool {
 		got, err := admin.FetchOffsets(ctx, "g")
 		return err == nil && got["a"][0].At == 42
 	})
@@ -490,11 +468,11 @@ func TestRepairNeedsNoReadPermission(t *testing.T) {
 		Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
 		Config("super.users", "User:ANONYMOUS"), Config("allow.everyone.if.no.acl.found", "true"))...)
 	cl := clusterClient(t, c, kgo.SASL(plain.Auth{User: "broker", Pass: "p"}.AsMechanism()))
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	must(t, cl.ProduceSync(ctx, &kgo.Record{Topic: "a", Value: []byte("some value")}).FirstErr())
 	_, err := kadm.NewClient(cl).CreateACLs(ctx, kadm.NewACLs().Topics("a").ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:other").Operations(kadm.OpRead))
 	must(t, err)
-	awaitTrue(t, "all brokers have the ACL", func() bool { return metric(t, "barnabas_authorizer_acls", c.nodes...) == 3 })
+	testwait.Until(t, "all brokers have the ACL", func() bool { return metric(t, "barnabas_authorizer_acls", c.nodes...) == 3 })
 	leader := c.Node(c.Leader("a", 0))
 	want := logBytes(leader, "a")
 	bitFlips[0].apply(t, leader, "a")
@@ -503,7 +481,7 @@ func TestRepairNeedsNoReadPermission(t *testing.T) {
 
 func setPolicy(t *testing.T, cl *kgo.Client, topic, policy string) {
 	t.Helper()
-	altered, err := kadm.NewClient(cl).AlterTopicConfigs(testContext(t), []kadm.AlterConfig{{Name: "cleanup.policy", Value: &policy}}, topic)
+	altered, err := kadm.NewClient(cl).AlterTopicConfigs(testwait.Context(t), []kadm.AlterConfig{{Name: "cleanup.policy", Value: &policy}}, topic)
 	must(t, err)
 	must(t, altered[0].Err)
 }
@@ -513,7 +491,7 @@ func TestCleanerWaitsForTheRepairOfALostTransactionIndex(t *testing.T) {
 	t.Parallel()
 	n := Start(t, repairOptions(smallTopic("a", "min.cleanable.dirty.ratio=0"), Config("barnabas.scrub.enable", "false"), Config("log.cleaner.backoff.ms", "20"))...)
 	cl := newClient(t, n, kgo.TransactionalID("writer"), kgo.ProducerBatchCompression(kgo.NoCompression()))
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	filler := "filler=" + strings.Repeat("x", 700)
 	for _, pair := range []string{"key=first", "key=committed", "key=aborted", filler, filler} {
 		key, value, _ := strings.Cut(pair, "=")
@@ -527,7 +505,7 @@ func TestCleanerWaitsForTheRepairOfALostTransactionIndex(t *testing.T) {
 	must(t, n.Restart())
 	setPolicy(t, cl, "a", "compact")
 	var left []byte
-	awaitTrue(t, "the log is compacted", func() bool {
+	testwait.Until(t, "the log is compacted", func() bool {
 		left = logBytes(n, "a")
 		return metric(t, "barnabas_cleaner_runs_total", n) > 0 && bytes.Equal(left, logBytes(n, "a"))
 	})

@@ -1,18 +1,17 @@
 package kafkatest_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/security/credentials/jaas"
 	"barnabas/kafkatest"
 )
@@ -37,16 +36,15 @@ func loginAs(t *testing.T, addr, mechanism, options string) *kgo.Client {
 
 // tryLogin sends one request to the node that the client was given.
 func tryLogin(t *testing.T, c *kgo.Client) error {
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
+	ctx := testwait.Context(t)
 	_, err := c.SeedBrokers()[0].Request(ctx, kmsg.NewPtrMetadataRequest())
 	return err
 }
 
 func TestSCRAMUsersAreCreatedChangedAndDeleted(t *testing.T) {
 	t.Parallel()
-	log := &securityLog{}
-	n := kafkatest.Start(t, withSCRAM(log.option())...)
+	log := &testwait.Log{}
+	n := kafkatest.Start(t, withSCRAM(logTo(log))...)
 	admin := kadm.NewClient(loginAs(t, n.Addr(), "PLAIN", "username=admin password=p"))
 	const user = "CN=alice,O=x"
 	alter := func(d []kadm.DeleteSCRAM, u ...kadm.UpsertSCRAM) {

@@ -1,7 +1,6 @@
 package kafkatest_test
 
 import (
-	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -12,14 +11,13 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/security/credentials/ca"
 	"barnabas/internal/security/credentials/ca/catest"
 	"barnabas/internal/security/credentials/jaas"
@@ -27,40 +25,15 @@ import (
 	"barnabas/kafkatest"
 )
 
-type securityLog struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (l *securityLog) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(p)
-}
-
-func (l *securityLog) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.String()
-}
-
-func (l *securityLog) option() kafkatest.Option {
-	return kafkatest.Logger(slog.New(slog.NewTextHandler(l, nil)))
+// logTo makes the nodes write to the log.
+func logTo(log *testwait.Log) kafkatest.Option {
+	return kafkatest.Logger(slog.New(slog.NewTextHandler(log, nil)))
 }
 
 func noError(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-func awaitSecurity(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal("timed out waiting for " + what)
-		}
 	}
 }
 
@@ -88,16 +61,15 @@ func TestAuthorityIsReplacedUnderLoad(t *testing.T) {
 	t.Parallel()
 	old := catest.New(t)
 	next := catest.New(t)
-	log := &securityLog{}
+	log := &testwait.Log{}
 	options, user := secured(old, "SASL_SSL")
 	both := slices.Concat(old.CertPEM, next.CertPEM)
 	user["ssl.truststore.location"] = catest.File(t, both)
 	keyStore := catest.File(t, old.Loopback("node").KeyStore())
-	cluster := kafkatest.StartCluster(t, 3, append(options, log.option(), kafkatest.Topic("t", 3, "min.insync.replicas=3"), kafkatest.Config("ssl.keystore.location", keyStore),
+	cluster := kafkatest.StartCluster(t, 3, append(options, logTo(log), kafkatest.Topic("t", 3, "min.insync.replicas=3"), kafkatest.Config("ssl.keystore.location", keyStore),
 		kafkatest.Config("connections.max.reauth.ms", "4000"), kafkatest.Config("listener.name.controller.ssl.client.auth", "required"))...)
 	producer := securedClient(t, cluster.Addrs(), user, kgo.DefaultProduceTopic("t"), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
+	ctx := testwait.Context(t)
 	produce := func() { noError(t, producer.ProduceSync(ctx, kgo.SliceRecord(make([]byte, 20_000))).FirstErr()) }
 	renewed := next.Loopback("node")
 	for i, step := range []struct {
@@ -105,7 +77,7 @@ func TestAuthorityIsReplacedUnderLoad(t *testing.T) {
 		content []byte
 	}{{old.TrustStore, both}, {keyStore, renewed.KeyStore()}, {old.TrustStore, next.CertPEM}} {
 		noError(t, os.Rename(catest.File(t, step.content), step.path))
-		awaitSecurity(t, "six listeners to load the file", func() bool {
+		testwait.Until(t, "six listeners to load the file", func() bool {
 			produce()
 			return strings.Count(log.String(), "loaded a new TLS configuration") == 6*(i+1)
 		})
@@ -127,9 +99,9 @@ func TestAuthorityIsReplacedUnderLoad(t *testing.T) {
 func TestKeyStoreChangesByDynamicConfiguration(t *testing.T) {
 	t.Parallel()
 	authority := catest.New(t)
-	log := &securityLog{}
+	log := &testwait.Log{}
 	options, user := secured(authority, "SASL_SSL")
-	n := kafkatest.Start(t, append(options, log.option(), kafkatest.Config("barnabas.admin.listener", "127.0.0.1:0"))...)
+	n := kafkatest.Start(t, append(options, logTo(log), kafkatest.Config("barnabas.admin.listener", "127.0.0.1:0"))...)
 	admin := kadm.NewClient(securedClient(t, []string{n.Addr()}, user))
 	set := func(key, value string) string {
 		responses, err := admin.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Name: "listener.name.plaintext." + key, Value: &value}}, 1)
@@ -147,7 +119,7 @@ func TestKeyStoreChangesByDynamicConfiguration(t *testing.T) {
 		if got := set("ssl.keystore.location", path); got != "<nil>" {
 			t.Fatal(got)
 		}
-		awaitSecurity(t, "the new certificate", func() bool { return presents(t, n.Addr(), user, renewed) })
+		testwait.Until(t, "the new certificate", func() bool { return presents(t, n.Addr(), user, renewed) })
 	}
 	if got := set("plain.sasl.jaas.config", "hunter2"); !strings.Contains(got, "restart the node") || strings.Contains(got, "hunter2") {
 		t.Errorf("a SASL key: %s", got)
@@ -160,13 +132,13 @@ func TestKeyStoreChangesByDynamicConfiguration(t *testing.T) {
 
 func TestUsersComeFromTheJAASFile(t *testing.T) {
 	t.Parallel()
-	log := &securityLog{}
+	log := &testwait.Log{}
 	file := catest.File(t, fmt.Appendf(nil, `KafkaServer { %s required user_general=hunter2; };
 		plaintext.KafkaServer { %s required; %[1]s required user_alice=hunter2; };`, jaas.PlainModule, jaas.ScramModule))
 	authority := catest.New(t)
 	_, user := secured(authority, "SASL_SSL")
 	options, _ := secured(authority, "SSL")
-	n := kafkatest.Start(t, append(options, log.option(), kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_SSL,CONTROLLER:SSL"),
+	n := kafkatest.Start(t, append(options, logTo(log), kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_SSL,CONTROLLER:SSL"),
 		kafkatest.Config("sasl.enabled.mechanisms", "PLAIN"), kafkatest.Config("barnabas.jaas.file", file), kafkatest.Config("barnabas.admin.listener", "127.0.0.1:0"))...)
 
 	// The probe of fast failover connects and sends nothing.
@@ -186,8 +158,9 @@ func TestUsersComeFromTheJAASFile(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if strings.Contains(metricsOf(t, n), failures) || strings.Contains(log.String(), "hunter2") {
-		t.Errorf("the failure is not counted, or the log has the password: %s", log)
+	testwait.Until(t, "the failure to be counted", func() bool { return !strings.Contains(metricsOf(t, n), failures) })
+	if strings.Contains(log.String(), "hunter2") {
+		t.Errorf("the log has the password: %s", log)
 	}
 }
 

@@ -1,7 +1,6 @@
 package kafkatest_test
 
 import (
-	"context"
 	"maps"
 	"strings"
 	"testing"
@@ -10,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/security/credentials/ca/catest"
 	"barnabas/internal/security/credentials/jaas"
 	"barnabas/kafkatest"
@@ -61,8 +61,7 @@ func TestSecuredClusterReplicatesTransactionsAndFailsOver(t *testing.T) {
 	for _, protocol := range []string{"SSL", "SASL_PLAINTEXT", "SASL_SSL"} {
 		t.Run(protocol, func(t *testing.T) {
 			t.Parallel()
-			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			defer cancel()
+			ctx := testwait.Context(t)
 			options, user := secured(catest.New(t), protocol)
 			cluster := kafkatest.StartCluster(t, 3, append(options, kafkatest.Topic("t", 3))...)
 			producer := securedClient(t, cluster.Addrs(), user, kgo.TransactionalID("tx"), kgo.RecordPartitioner(kgo.ManualPartitioner()))

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/storage/logdir"
@@ -34,7 +35,7 @@ func TestDirectoryLeftOutOfOneStartLosesNothing(t *testing.T) {
 	first := l.Node(1)
 	first.options.overrides = append(first.options.overrides, "log.dirs="+other)
 	l.start(1)
-	awaitTrue(t, "the metadata names the successor", func() bool {
+	testwait.Until(t, "the metadata names the successor", func() bool {
 		img := nodeOf(l.newest()).Image()
 		directory, _ := img.Topics.ByName("t").Partition(0).Directory(1)
 		return img.Cluster.Broker(1).Active() && img.Cluster.Broker(1).HasDirectory(directory)
@@ -68,7 +69,7 @@ func (l *lastLeader) createOffsetsTopic() {
 	}
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Topics = []kmsg.CreateTopicsRequestTopic{topic}
-	resp, err := req.RequestWith(testContext(l.t), l.client)
+	resp, err := req.RequestWith(testwait.Context(l.t), l.client)
 	if err != nil || resp.Topics[0].ErrorCode != 0 {
 		l.t.Fatalf("creating the topic: %+v, %v", resp, err)
 	}
@@ -77,17 +78,17 @@ func (l *lastLeader) createOffsetsTopic() {
 func (l *lastLeader) commit(group string, offset int64) {
 	var offsets kadm.Offsets
 	offsets.AddOffset("t", 0, offset, -1)
-	awaitTrue(l.t, "the offset is committed", func() bool {
-		return kadm.NewClient(l.client).CommitAllOffsets(testContext(l.t), group, offsets) == nil
+	testwait.Until(l.t, "the offset is committed", func() bool {
+		return kadm.NewClient(l.client).CommitAllOffsets(testwait.Context(l.t), group, offsets) == nil
 	})
 }
 
 // committed returns 0 for a group without an offset.
 func (l *lastLeader) committed(group string) int64 {
 	var offsets kadm.OffsetResponses
-	awaitTrue(l.t, "the coordinator responds", func() bool {
+	testwait.Until(l.t, "the coordinator responds", func() bool {
 		var err error
-		offsets, err = kadm.NewClient(l.client).FetchOffsets(testContext(l.t), group)
+		offsets, err = kadm.NewClient(l.client).FetchOffsets(testwait.Context(l.t), group)
 		return err == nil
 	})
 	return offsets["t"][0].At
@@ -115,14 +116,14 @@ func TestStrayIsPutBackWithItsOffsets(t *testing.T) {
 			for offset := range int64(60) {
 				l.commit(fmt.Sprint("once-", offset/10), offset)
 			}
-			awaitTrue(t, "compaction has left gaps", func() bool {
+			testwait.Until(t, "compaction has left gaps", func() bool {
 				text, _ := os.ReadFile(filepath.Join(dirs[holder], "cleaner-offset-checkpoint")) // it is replaced at times
 				return regexp.MustCompile(offsetsTopic + ` 0 [3-9]\d`).Match(text)
 			})
 			retire(".lost-stray")
 			l.start(1, 2)
 			l.awaitInSync(2)
-			must(t, l.client.ProduceSync(testContext(t), kgo.StringRecord("since")).FirstErr())
+			must(t, l.client.ProduceSync(testwait.Context(t), kgo.StringRecord("since")).FirstErr())
 			l.commit("since", 7)
 			if got := l.committed("once-5"); got != 0 {
 				t.Fatalf("the empty partition has the offset %d", got)

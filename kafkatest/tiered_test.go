@@ -3,10 +3,11 @@ package kafkatest
 import (
 	"bytes"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/base/testwait"
 )
 
 const earliestLocal = -4
@@ -17,7 +18,7 @@ func localStart(t *testing.T, cl *kgo.Client, topic string) int64 {
 	partition.Timestamp = earliestLocal
 	request := kmsg.NewPtrListOffsetsRequest()
 	request.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: topic, Partitions: []kmsg.ListOffsetsRequestTopicPartition{partition}}}
-	response, err := request.RequestWith(testContext(t), cl)
+	response, err := request.RequestWith(testwait.Context(t), cl)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -29,18 +30,13 @@ func TestTieredRecordsAreReadFromTheStoreAfterARestart(t *testing.T) {
 	const records = 5
 	node := Start(t, Tiered(t.TempDir()), Topic("a", 1, "remote.storage.enable=true", "local.retention.ms=1"))
 	producer := newClient(t, node, kgo.DefaultProduceTopic("a"))
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	for i := range records {
 		if err := producer.ProduceSync(ctx, kgo.SliceRecord([]byte{byte(i)})).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
 	}
-	for localStart(t, producer, "a") < records {
-		if ctx.Err() != nil {
-			t.Fatal("the records stay on the node")
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
+	testwait.Until(t, "the records to leave the node", func() bool { return localStart(t, producer, "a") >= records })
 	if err := node.Restart(); err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/security/credentials/ca/catest"
 	"barnabas/kafkatest"
 )
@@ -32,9 +33,9 @@ func expectError(t *testing.T, what string, err, want error) {
 
 func TestDelegationTokenActsAsItsOwnerUntilItIsRemoved(t *testing.T) {
 	t.Parallel()
-	log := &securityLog{}
+	log := &testwait.Log{}
 	ctx := t.Context()
-	n := kafkatest.Start(t, withSCRAM(log.option(), kafkatest.Config("delegation.token.secret.key", "hunter2"), kafkatest.Config("super.users", "User:admin"),
+	n := kafkatest.Start(t, withSCRAM(logTo(log), kafkatest.Config("delegation.token.secret.key", "hunter2"), kafkatest.Config("super.users", "User:admin"),
 		kafkatest.Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"))...)
 	admin := kadm.NewClient(loginAs(t, n.Addr(), "PLAIN", "username=admin password=p"))
 	bob := kadm.NewClient(loginAs(t, n.Addr(), "PLAIN", "username=bob password=p"))
@@ -74,7 +75,7 @@ func TestDelegationTokenActsAsItsOwnerUntilItIsRemoved(t *testing.T) {
 	// The token has expired, but the controller has not removed it yet.
 	expiry, err := bob.ExpireDelegationToken(ctx, own.HMAC, 0)
 	noError(t, err)
-	awaitSecurity(t, "the expiry", func() bool { return time.Since(expiry) > 2*time.Millisecond })
+	testwait.Until(t, "the expiry", func() bool { return time.Since(expiry) > 2*time.Millisecond })
 	expectError(t, "an expired token", tryLogin(t, tokenLogin(t, n.Addr(), "SCRAM-SHA-256", own)), kerr.SaslAuthenticationFailed)
 	_, err = bob.RenewDelegationToken(ctx, own.HMAC, time.Hour)
 	expectError(t, "a late renewal", err, kerr.DelegationTokenExpired)
@@ -91,7 +92,7 @@ func TestControllerRemovesExpiredTokens(t *testing.T) {
 	noError(t, err)
 	_, err = admin.CreateDelegationToken(t.Context(), kadm.CreateDelegationToken{MaxLifetime: time.Millisecond})
 	noError(t, err)
-	awaitSecurity(t, "the sweep", func() bool {
+	testwait.Until(t, "the sweep", func() bool {
 		tokens, err := admin.DescribeDelegationTokens(t.Context())
 		return err == nil && len(tokens) == 1 && tokens[0].TokenID == kept.TokenID
 	})
@@ -116,9 +117,9 @@ func TestOAuthSessionEndsWithItsToken(t *testing.T) {
 	t.Parallel()
 	key := ed25519.NewKeyFromSeed(make([]byte, 32))
 	text := base64.RawURLEncoding.EncodeToString
-	log := &securityLog{}
+	log := &testwait.Log{}
 	jwks := "file://" + catest.File(t, fmt.Appendf(nil, `{"keys":[{"kty":"OKP","crv":"Ed25519","x":%q}]}`, text(key[32:])))
-	n := kafkatest.Start(t, withSCRAM(log.option(), kafkatest.Config("sasl.enabled.mechanisms", "PLAIN,OAUTHBEARER"), kafkatest.Config("barnabas.oauthbearer.allowed.urls", jwks),
+	n := kafkatest.Start(t, withSCRAM(logTo(log), kafkatest.Config("sasl.enabled.mechanisms", "PLAIN,OAUTHBEARER"), kafkatest.Config("barnabas.oauthbearer.allowed.urls", jwks),
 		kafkatest.Config("listener.name.plaintext.oauthbearer.sasl.oauthbearer.jwks.endpoint.url", jwks), kafkatest.Config("delegation.token.secret.key", "k"),
 		kafkatest.Config("sasl.oauthbearer.expected.issuer", "i"), kafkatest.Config("sasl.oauthbearer.expected.audience", "kafka"))...)
 	jwt := func(audience string) string {
@@ -134,7 +135,7 @@ func TestOAuthSessionEndsWithItsToken(t *testing.T) {
 	}
 	refused := jwt("other")
 	expectError(t, "another audience", tryLogin(t, login(refused)), kerr.SaslAuthenticationFailed)
-	awaitSecurity(t, "the reason in the log", func() bool { return strings.Contains(log.String(), "the audience of the token") })
+	testwait.Until(t, "the reason in the log", func() bool { return strings.Contains(log.String(), "the audience of the token") })
 	if strings.Contains(log.String(), strings.Split(refused, ".")[2]) {
 		t.Error("the token is in the log")
 	}

@@ -5,11 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/base/testwait"
 )
 
 // A group coordinator that cannot reach the transaction coordinator must not pass on
@@ -19,26 +20,27 @@ func TestTxnOffsetCommitIsRetriableWhileTheTransactionCoordinatorIsDown(t *testi
 	c := StartCluster(t, 3, Topic("a", 1), Config("barnabas.fast.failover.enable", "false"), Config("broker.session.timeout.ms", "600000"),
 		Config("offsets.topic.num.partitions", "3"), Config("transaction.state.log.num.partitions", "3"))
 	cl := clusterClient(t, c)
-	ctx := testContext(t)
+	ctx := testwait.Context(t)
 	admin := kadm.NewClient(cl)
 	find := func(ask func(context.Context, ...string) kadm.FindCoordinatorResponses, key string) kadm.FindCoordinatorResponse {
-		for ; ; time.Sleep(5 * time.Millisecond) { // the first request creates the internal topic
-			if found := ask(ctx, key)[key]; found.Err == nil || ctx.Err() != nil {
-				return found
-			}
-		}
+		var found kadm.FindCoordinatorResponse
+		testwait.NoError(t, "the coordinator of "+key, func() error { // the first request creates the internal topic
+			found = ask(ctx, key)[key]
+			return found.Err
+		})
+		return found
 	}
 	down := find(admin.FindTxnCoordinators, "tx")
 	up := down
-	for i := 0; up.NodeID == down.NodeID && up.Err == nil; i++ {
+	for i := 0; up.NodeID == down.NodeID; i++ {
 		up = find(admin.FindGroupCoordinators, fmt.Sprint("g", i))
 	}
 	topics, err := admin.ListTopics(ctx, "a")
-	if err := errors.Join(err, up.Err, down.Err); err != nil {
+	if err != nil {
 		t.Fatal(err)
 	}
 	// The client looks the coordinator up again, maybe on a broker that does not know the new topic yet.
-	awaitTrue(t, "the group coordinator has loaded", func() bool {
+	testwait.Until(t, "the group coordinator has loaded", func() bool {
 		_, err := admin.FetchOffsets(ctx, up.Name)
 		return err == nil
 	})

@@ -15,6 +15,8 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"barnabas/internal/base/testwait"
 )
 
 type composeService struct {
@@ -137,7 +139,7 @@ func TestComposeFileFormsAReplicatedCluster(t *testing.T) {
 		node.await(t, "is ready after .* of cluster "+c.services["kafka-1"].Environment["CLUSTER_ID"])
 	}
 	for _, port := range []string{"9095", "9195", "9295"} {
-		eventually(t, func() error { return checkReady(c.published(port)) })
+		testwait.NoError(t, "the node on port "+port, func() error { return checkReady(c.published(port)) })
 	}
 	outside := c.published("9092") + "," + c.published("9192") + "," + c.published("9292")
 	inside := c.localize("kafka-1", "kafka-1:19092,kafka-2:19092,kafka-3:19092")
@@ -165,7 +167,7 @@ func TestComposeFileFormsAReplicatedCluster(t *testing.T) {
 	nodes[leader].exitCode(t)
 	c.volumes[leader+"-data"] = t.TempDir()
 	c.start(leader).await(t, "is ready after")
-	eventually(t, func() error {
+	testwait.NoError(t, "the new directory id of "+leader, func() error {
 		if awaitOutput(t, inside, "metadata-quorum describe --status", voter)[1] == oldID {
 			return fmt.Errorf("%s votes under its old directory id", leader)
 		}

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/clientkit/backup/status"
 	"barnabas/internal/storage/logdir"
@@ -42,7 +43,7 @@ func awaitNodesGone(t *testing.T, dir string) {
 	dirs, err := filepath.Glob(dir + "/node-*/data-1")
 	must(t, err)
 	for _, path := range dirs {
-		eventually(t, func() error {
+		testwait.NoError(t, "the lock of "+path, func() error {
 			lock, err := logdir.Acquire(vfs.NewOS(nil), path)
 			if err != nil {
 				return err
@@ -136,7 +137,7 @@ func TestDevBringsADeletedTopicBack(t *testing.T) {
 	must(t, err)
 	produce(t, servers, "one")
 	awaitBackup(t, service)
-	eventually(t, func() error {
+	testwait.NoError(t, "the doctor's check of the backup", func() error {
 		out, err := tool(t, servers, "", "doctor --backup-url "+service)
 		if report := fmt.Sprint(out, err); !regexp.MustCompile(`Checks: .*backup\.`).MatchString(report) || (err != nil && !onlyTheHostIsFull(report)) {
 			return errors.New(report)
@@ -156,7 +157,7 @@ func TestDevBringsADeletedTopicBack(t *testing.T) {
 func awaitBackup(t *testing.T, service string) {
 	t.Helper()
 	now := time.Now()
-	eventually(t, func() error {
+	testwait.NoError(t, "the backup", func() error {
 		resp, err := http.Get(service + status.Path)
 		if err != nil {
 			return err

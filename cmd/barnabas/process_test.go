@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"os"
@@ -10,19 +9,15 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
-	"time"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli"
 )
 
 // runAsProgram, in the environment, makes the test binary act as barnabas.
 const runAsProgram = "TEST_RUN_AS_BARNABAS"
-
-// patience bounds every wait; it is long because the machine may be overloaded.
-const patience = 90 * time.Second
 
 func TestMain(m *testing.M) {
 	if os.Getenv(runAsProgram) != "" {
@@ -45,34 +40,18 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// command is exec.Command for a process that is killed after patience, or when the test ends.
+// command is exec.Command for a process that is killed after testwait.Limit, or when the test ends.
 func command(t *testing.T, name string, args ...string) *exec.Cmd {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testwait.Limit)
 	t.Cleanup(cancel)
 	return exec.CommandContext(ctx, name, args...)
 }
 
-// eventually waits until check returns nil.
-func eventually(t *testing.T, check func() error) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
-		err := check()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
-}
-
 // program is a barnabas process with its combined output.
 type program struct {
+	testwait.Log
 	cmd    *exec.Cmd
 	exited chan struct{}
-
-	mu     sync.Mutex
-	output bytes.Buffer // guarded by mu
 }
 
 func startProgram(t *testing.T, environ []string, args ...string) *program {
@@ -98,23 +77,11 @@ func startProgram(t *testing.T, environ []string, args ...string) *program {
 	return p
 }
 
-func (p *program) Write(data []byte) (int, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.output.Write(data)
-}
-
-func (p *program) String() string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.output.String()
-}
-
 // await waits until the output matches pattern, and returns the submatches.
 func (p *program) await(t *testing.T, pattern string) (match []string) {
 	t.Helper()
 	re := regexp.MustCompile(pattern)
-	eventually(t, func() error {
+	testwait.NoError(t, "the program's output", func() error {
 		select {
 		case <-p.exited:
 			if !re.MatchString(p.String()) {
@@ -134,18 +101,13 @@ func (p *program) await(t *testing.T, pattern string) (match []string) {
 // exitCode waits for the end of the process.
 func (p *program) exitCode(t *testing.T) int {
 	t.Helper()
-	select {
-	case <-p.exited:
-	case <-time.After(patience):
-		t.Fatal("the program does not end")
-	}
+	testwait.Receive(t, "the end of the program", p.exited)
 	return p.cmd.ProcessState.ExitCode()
 }
 
 // tool runs a client tool in this process and returns its standard output.
 func tool(t *testing.T, servers, stdin, line string) (string, error) {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
+	ctx := testwait.Context(t)
 	var stdout, stderr strings.Builder
 	argv := slices.Insert(strings.Fields("barnabas "+line), 2, "--bootstrap-server", servers)
 	if code := cli.Main(ctx, argv, cli.Streams{Stdin: strings.NewReader(stdin), Stdout: &stdout, Stderr: &stderr}); code != 0 {
@@ -157,7 +119,7 @@ func tool(t *testing.T, servers, stdin, line string) (string, error) {
 // awaitOutput repeats a tool until its output matches pattern, and returns the submatches.
 func awaitOutput(t *testing.T, servers, line, pattern string) (match []string) {
 	t.Helper()
-	eventually(t, func() error {
+	testwait.NoError(t, "the tool's output", func() error {
 		out, err := tool(t, servers, "", line)
 		match = regexp.MustCompile(pattern).FindStringSubmatch(out)
 		if err == nil && match == nil {

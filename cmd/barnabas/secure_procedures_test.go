@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"testing"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/security/credentials/tlsconfig"
 )
 
@@ -89,7 +90,7 @@ func (c *manualCluster) run(id int, commands ...string) (out string) {
 func (c *manualCluster) awaitHealthy(id int) {
 	c.t.Helper()
 	for _, line := range c.section("Check the cluster") {
-		eventually(c.t, func() error {
+		testwait.NoError(c.t, line, func() error {
 			out, err := c.shell(id, line)
 			if err != nil && onlyTheHostIsFull(err.Error()) {
 				out = err.Error()
@@ -122,7 +123,7 @@ func (c *manualCluster) change(line string) {
 	for id, p := range c.nodes {
 		stores, err := tlsconfig.Load(map[string]string{"ssl.keystore.location": fmt.Sprintf("%s/node-%d/node.pem", c.dir, id), "ssl.truststore.location": c.dir + "/ca.pem"})
 		must(c.t, err)
-		eventually(c.t, func() error {
+		testwait.NoError(c.t, "the new certificates", func() error {
 			if strings.Count(p.String(), loaded) < before[id]+kafkaListeners {
 				return fmt.Errorf("node %d has not loaded its files after %s", id, line)
 			}

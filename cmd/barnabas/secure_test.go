@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"barnabas/internal/base/properties"
+	"barnabas/internal/base/testwait"
 	"barnabas/internal/connect/worker/rest"
 )
 
@@ -57,7 +58,7 @@ func TestSecureClusterStartsWithThePrintedCommands(t *testing.T) {
 	must(t, err)
 	alice := filepath.Join(t.TempDir(), "alice.properties")
 	must(t, os.WriteFile(alice, regexp.MustCompile(`username=.*`).ReplaceAll(text, []byte(`username=alice password="CHOOSE-ONE";`)), 0o600))
-	eventually(t, func() error {
+	testwait.NoError(t, "alice to be allowed to write", func() error {
 		_, err := tool(t, servers, "one\n", "console-producer --sync --topic orders --command-config "+alice)
 		return err
 	})

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
 
@@ -21,7 +22,7 @@ func TestServicesOfOtherImagesKeepTheirProtection(t *testing.T) {
 		KafkaConnect { org.apache.kafka.connect.rest.basic.auth.extension.PropertyFileLoginModule required file="` + dir + `/connect"; };`} {
 		must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
-	node := kafkatest.Start(t, kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
+	node := testnode.Start(t, kafkatest.Config("listener.security.protocol.map", "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT"),
 		kafkatest.Config("sasl.enabled.mechanisms", "PLAIN"), kafkatest.Config("sasl.mechanism.inter.broker.protocol", "PLAIN"),
 		kafkatest.Config("listener.name.plaintext.plain.sasl.jaas.config", plain+`username="service" password="p\"w" user_service="p\"w";`))
 	expand := strings.NewReplacer("BROKER", node.Addr(), "JAAS", "-Djava.security.auth.login.config="+dir+"/jaas").Replace
