@@ -8,8 +8,8 @@
 // end before the request that was to fail. Such a run must succeed, and each row names the requests that
 // must really have been failed.
 //
-// The tables are in the files failed_requests_test.go of the commands. They leave out the clones of
-// Apache Kafka's tools, some of which exit with 0 after a failure, as their originals do.
+// The tables are in the tests of the commands. They leave out the clones of Apache Kafka's tools, some
+// of which exit with 0 after a failure, as their originals do.
 //
 // Files:
 //
