@@ -12,23 +12,26 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
-// recordBackup adds what only a generation protects to a node with tiered topics, and writes one.
+// recordBackup adds what only cluster backup protects to a node with tiered topics, and runs that command.
+// Release 0.3 writes a generation, and later ones write a journal.
 func recordBackup(t *testing.T, b *kit.Barnabas, node *kit.Node) {
 	cl := newClient(t, node.Address())
 	admin := kadm.NewClient(cl)
 	createTopic(t, admin, "compacted", 1, "cleanup.policy=compact")
 	writeBatches(t, node, "compacted", kgo.Lz4Compression())
 	createTopic(t, admin, "unprotected", 2, "max.message.bytes=400000")
+	produceValue(t, node, "unprotected", "lost") // since 0.4, an empty topic is no loss
 	alterConfigs(t, cl)
 	createACLs(t, admin)
 	createQuota(t, admin)
 	commitOffset(t, cl, "modern", "compacted", 30)
 	var start kadm.Offsets
 	start.AddOffset("plain", 0, 12, -1)
-	eventually(t, func() error {
+	testwait.NoError(t, "the share group's start offset", func() error {
 		altered, err := admin.AlterShareGroupOffsets(t.Context(), "workers", start)
 		return errors.Join(err, altered.Error())
 	})
@@ -40,13 +43,17 @@ func recordBackup(t *testing.T, b *kit.Barnabas, node *kit.Node) {
 func restoreBackup(t *testing.T, b *kit.Barnabas, r release) {
 	lost := prepareReleasedNode(t, b) // it never starts
 	unpack(t, r.file("tiered.tar.gz"), lost.Dir)
-	requireFile(t, filepath.Join(storeOf(lost.Dir), "released", "_backup", "0000000001", "index.json.gz"))
-	node := prepareTieredNode(t, b, t.TempDir(), storeOf(lost.Dir), "restored/")
+	first := "0000000001/index.json.gz"
+	if r.has("0.4") {
+		first = "journal/entries/000000000001"
+	}
+	requireFile(t, filepath.Join(storeOf(lost.Dir), "released", "_backup", first))
+	node := prepareTieredNode(t, b, t.TempDir(), kit.TieredDirectory(storeOf(lost.Dir), 1), "restored/")
 	check(t, node.Format())
 	check(t, node.Start())
 	out, err := b.Tool("cluster", "restore", "--bootstrap-server", node.Address(), "--storage-config", node.Properties(), "--from", lost.Properties(), "--execute")
 	check(t, err)
-	// The generation does not protect one topic, which is the only loss.
+	// The backup does not protect one topic, which is the only loss.
 	if out.Exit != 2 || strings.Count(out.Stdout, "LOSS") != 1 || !strings.Contains(out.Stdout, "LOSS: Topic unprotected ") {
 		t.Fatalf("the restore: exit %d\n%s%s", out.Exit, out.Stdout, out.Stderr)
 	}

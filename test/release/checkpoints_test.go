@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -30,17 +31,14 @@ func TestReleasedCheckpointsAreUsed(t *testing.T) {
 		c := newIncidentCluster(t, b, "127.0.0.1")
 		unpackCluster(t, archive, c)
 		data := c.Node(2).DataDir()
-		requireFile(t, filepath.Join(data, "committed-epoch-checkpoint"))
-		if !hasOldCopy(t, c.Node(2)) {
-			t.Fatal("the archive has no old copy")
-		}
+		requireCheckpoints(t, r, c.Node(2))
 		rescued := rescueCutFiles(t, data)
 
 		check(t, c.Start())
 		check(t, c.WaitFullISR())
-		eventually(t, func() error {
+		testwait.NoError(t, "the migration of the checkpoints", func() error {
 			left, err := filepath.Glob(filepath.Join(data, "[co]*-checkpoint"))
-			if want := []string{filepath.Join(data, "cleaner-offset-checkpoint"), filepath.Join(data, "committed-batch-checkpoint")}; !slices.Equal(left, want) {
+			if want := []string{filepath.Join(data, "cleaner-offset-checkpoint"), filepath.Join(data, committedBatchesFile)}; !slices.Equal(left, want) {
 				return errors.Join(err, fmt.Errorf("the checkpoints are not migrated: %v", left))
 			}
 			return nil
@@ -107,8 +105,16 @@ func recordIncident(t *testing.T, b *kit.Barnabas, archive string) {
 	packCluster(t, archive, c)
 }
 
-func hasOldCopy(t *testing.T, n *kit.Node) bool {
-	return strings.Contains(fmt.Sprint(readLines(t, filepath.Join(n.DataDir(), oldCopiesFile))), "copied 0")
+// requireCheckpoints fails if a node lacks the checkpoints of its release. In 0.4, one replaced the two of 0.3.
+func requireCheckpoints(t *testing.T, r release, n *kit.Node) {
+	if r.has("0.4") {
+		requireFile(t, filepath.Join(n.DataDir(), committedBatchesFile))
+		return
+	}
+	requireFile(t, filepath.Join(n.DataDir(), "committed-epoch-checkpoint"))
+	if !strings.Contains(fmt.Sprint(readLines(t, filepath.Join(n.DataDir(), oldCopiesFile))), "copied 0") {
+		t.Fatal("the archive has no old copy")
+	}
 }
 
 // rescueCutFiles moves the files of truncated records to a new directory, as the manual says. A node

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -172,7 +173,7 @@ const ordersPerRound = 6
 // writeOrders commits a transaction of alice on all partitions of orders.
 func (c *secureCluster) writeOrders(t *testing.T, round int) {
 	cl := c.client(t, alice, kgo.TransactionalID("orders-writer"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
-	eventually(t, cl.BeginTransaction)
+	testwait.NoError(t, "a transaction to begin", cl.BeginTransaction)
 	for i := range int32(ordersPerRound) {
 		r := &kgo.Record{Topic: "orders", Partition: i % 3, Value: fmt.Appendf(nil, "order %d.%d", round, i), Timestamp: future}
 		check(t, cl.ProduceSync(t.Context(), r).FirstErr())
@@ -229,11 +230,16 @@ func (r *reader) security() error {
 	if err != nil {
 		return err
 	}
+	err = r.quotas()
+	slices.Sort(r.lines[first:])
+	return err
+}
+
+func (r *reader) quotas() error {
 	quotas, err := r.admin.DescribeClientQuotas(r.ctx, false, nil)
 	for _, quota := range quotas {
 		r.add("quota %v %v", quota.Entity, quota.Values)
 	}
-	slices.Sort(r.lines[first:])
 	return err
 }
 

@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -214,7 +215,7 @@ func (p *platform) resume(name string) {
 }
 
 func (p *platform) awaitOffset(name string) {
-	eventually(p.t, func() error {
+	testwait.NoError(p.t, "a connector's offset", func() error {
 		var stored struct{ Offsets []any }
 		err := p.worker.Do("GET /connectors/"+name+"/offsets", nil, &stored)
 		if err == nil && len(stored.Offsets) == 0 {
@@ -242,7 +243,7 @@ func (p *platform) describe() (facts []string) {
 		}
 	}
 	for _, sink := range []string{"iceberg", "s3"} {
-		eventually(p.t, func() error {
+		testwait.NoError(p.t, "a sink's committed offset", func() error {
 			o, err := p.sinkOffset(sink)
 			if err == nil {
 				facts = append(facts, fmt.Sprintf("%s committed %d %q", sink, o.At, o.Metadata))
@@ -265,7 +266,7 @@ func (p *platform) sinkOffset(sink string) (kadm.Offset, error) {
 
 func (p *platform) awaitSinkOffset(sink string, done func(kadm.Offset) bool) {
 	p.t.Helper()
-	eventually(p.t, func() error {
+	testwait.NoError(p.t, "a sink's progress", func() error {
 		o, err := p.sinkOffset(sink)
 		if err == nil && !done(o) {
 			err = fmt.Errorf("%s is at %+v", sink, o)

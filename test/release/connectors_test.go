@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -161,7 +162,7 @@ func (p *platform) publish(item string) {
 	text := func(s string) string { return string([]byte{0, byte(len(s))}) + s }
 	conn, err := net.Dial("tcp", p.env["MQTT"])
 	check(p.t, err)
-	check(p.t, conn.SetDeadline(time.Now().Add(patience)))
+	check(p.t, conn.SetDeadline(time.Now().Add(testwait.Limit)))
 	for _, packet := range []struct {
 		header         byte
 		body, response string // the body has fewer than 128 bytes

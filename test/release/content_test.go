@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -43,8 +44,7 @@ func describe(t *testing.T, brokers []string, parts ...func(*reader) error) ([]s
 		return nil, err
 	}
 	defer cl.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
+	ctx := testwait.Context(t)
 	r := &reader{ctx: ctx, cl: cl, admin: kadm.NewClient(cl)}
 	for _, part := range parts {
 		if err := part(r); err != nil {

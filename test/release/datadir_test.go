@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -48,7 +49,7 @@ func openDirectories(t *testing.T, r release) {
 				recordDirectory(t, b, end, archive)
 				var lines []string
 				node := openDirectory(t, b, archive)
-				eventually(t, func() (err error) { lines, err = content(t, node); return err })
+				testwait.NoError(t, "the release's description", func() (err error) { lines, err = content(t, node); return err })
 				writeLines(t, expected, lines)
 			}
 			want := readLines(t, expected)
@@ -91,7 +92,7 @@ func openDirectory(t *testing.T, b *kit.Barnabas, archive string) *kit.Node {
 func expectContent(t *testing.T, node *kit.Node, want []string) {
 	t.Helper()
 	var got []string
-	eventually(t, func() (err error) { got, err = content(t, node); return err })
+	testwait.NoError(t, "a description of the node", func() (err error) { got, err = content(t, node); return err })
 	expectLines(t, got, want)
 }
 
@@ -110,7 +111,7 @@ func commitOpenTransaction(t *testing.T, node *kit.Node) {
 	resp, err := req.RequestWith(t.Context(), cl)
 	check(t, err)
 	check(t, kerr.ErrorForCode(resp.ErrorCode))
-	eventually(t, func() error {
+	testwait.NoError(t, "the transaction's records", func() error {
 		lines, err := content(t, node)
 		if err != nil {
 			return err

@@ -1,7 +1,6 @@
 package release
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -68,8 +68,7 @@ func TestShareGroupsAreEnabledAfterTheLastUpgrade(t *testing.T) {
 // workOff writes ten records, and checks that a share consumer gets exactly those. It accepts them.
 func workOff(t *testing.T, c *kit.Cluster, first int64) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), kit.Patience)
-	defer cancel()
+	ctx := testwait.Context(t)
 	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Addresses()...), kgo.DefaultProduceTopic("jobs"), kgo.ShareGroup("workers"), kgo.ConsumeTopics("jobs"))
 	check(t, err)
 	defer cl.Close()

@@ -120,7 +120,7 @@ var literalDefault = regexp.MustCompile("^(`[^`]*`|[0-9][0-9,]*( [A-Za-z]+)?)$")
 func documentedDefaults(t *testing.T) (facts []string) {
 	for _, page := range []string{
 		"reference/http-services", "security/http", "registry/running", "rest-proxy/running", "console/setup", "streams/running",
-		"registry/api", "console/sign-in", "operate/tiered-storage",
+		"registry/api", "console/sign-in", "operate/tiered-storage", "operate/backup",
 	} {
 		column := -1
 		for _, line := range readLines(t, pageOfDefaults(t, page)) {
@@ -156,6 +156,7 @@ var serviceModes = map[string][][]string{
 	"schema-registry":     {{"authentication.method=BASIC"}},
 	"rest-proxy":          {{"authentication.method=BASIC"}, {"authentication.method=KAFKA"}},
 	"console":             {{"authentication.method=BASIC"}, {"authentication.method=KAFKA"}, {"authentication.method=OIDC"}},
+	"backup":              {{"authentication.method=BASIC"}},
 	"connect-distributed": {{"authentication.method=BASIC"}},
 	"connect-standalone":  {{"authentication.method=BASIC"}},
 }
@@ -204,7 +205,7 @@ func keysToProbe(t *testing.T) []string {
 var keyLiteral = regexp.MustCompile(`"([a-z][a-z0-9-]*(\.[a-z0-9-]+)+\.?|[a-z]+\.)"`)
 
 func serviceLiterals(t *testing.T) []string {
-	literals := []string{"listeners", "port", "topic", "partitions"}
+	literals := []string{"listeners", "port", "topic", "partitions", "store", "topics"}
 	internal := os.DirFS(filepath.Join(tree(t), "internal"))
 	for _, dir := range []string{"httpd", "formats/registryclient", "services/*", "services/console/openid", "services/console/backend",
 		"connect/worker", "connect/worker/task", "security/credentials", "security/credentials/*"} {

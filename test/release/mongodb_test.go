@@ -11,6 +11,7 @@ import (
 
 	"go.mongodb.org/mongo-driver/v2/bson"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -22,7 +23,7 @@ func (p *platform) startMongoDB() {
 	check(p.t, err)
 	p.env["MONGODB"] = server.Addr
 	p.mustRunMongo(`{"replSetInitiate": {"_id": "rs0", "members": [{"_id": 0, "host": %q}]}, "$db": "admin"}`, server.Addr)
-	eventually(p.t, func() error { // until the member is the primary
+	testwait.NoError(p.t, "MongoDB's primary", func() error { // until the member is the primary
 		_, err := p.runMongo(`{"create": "items", "$db": "copies"}`)
 		return err
 	})
@@ -57,7 +58,7 @@ func (p *platform) runMongo(text string) (reply bson.Raw, err error) {
 	conn, err := net.Dial("tcp", p.env["MONGODB"])
 	check(p.t, err)
 	defer func() { err = errors.Join(err, conn.Close()) }()
-	check(p.t, conn.SetDeadline(time.Now().Add(patience)))
+	check(p.t, conn.SetDeadline(time.Now().Add(testwait.Limit)))
 	_, err = conn.Write(slices.Concat(header, command))
 	check(p.t, err)
 	_, err = io.ReadFull(conn, header)

@@ -5,6 +5,7 @@ import (
 
 	amqp "github.com/rabbitmq/amqp091-go"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -20,7 +21,7 @@ func (p *platform) startRabbitMQ() {
 	check(p.t, err)
 	p.env["RABBITMQ"] = nodes[0].Addr
 	var conn *amqp.Connection
-	eventually(p.t, func() (err error) {
+	testwait.NoError(p.t, "a connection to RabbitMQ", func() (err error) {
 		conn, err = amqp.Dial(fmt.Sprintf("amqp://%s:%s@%s/", kit.RabbitMQUser, kit.RabbitMQPassword, nodes[0].Addr))
 		return err
 	})

@@ -12,9 +12,6 @@ import (
 	"barnabas/test/kit"
 )
 
-// patience bounds the wait for a node to reach its expected state.
-const patience = kit.Patience
-
 func check(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
@@ -35,21 +32,6 @@ func freeAddress(t *testing.T) string {
 	ports, err := kit.FreePorts(1)
 	check(t, err)
 	return fmt.Sprint("127.0.0.1:", ports[0])
-}
-
-// eventually calls try until it succeeds, and fails the test with its last error
-// after patience.
-func eventually(t *testing.T, try func() error) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
-		err := try()
-		if err == nil {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
 }
 
 func readLines(t *testing.T, file string) []string {

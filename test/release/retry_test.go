@@ -7,29 +7,34 @@ import (
 	"net"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"barnabas/internal/base/testwait"
 )
 
 // retry repeats a request while its broker is down or its error is retriable, as a consumer does.
 // Each attempt has a new client, so that it looks up the coordinator again.
 func retry(ctx context.Context, brokers []string, request func(*kadm.Client) error) error {
-	for deadline := time.Now().Add(patience); ; time.Sleep(20 * time.Millisecond) {
+	var final error // of the attempt that is not repeated
+	err := testwait.Poll(ctx, func() error {
 		admin, err := kadm.NewOptClient(kgo.SeedBrokers(brokers...), kgo.AlwaysRetryEOF())
 		if err != nil {
-			return err
+			final = err
+			return nil
 		}
+		defer admin.Close()
 		err = request(admin)
-		admin.Close()
 		_, unreachable := errors.AsType[*net.OpError](err)
-		retriable := unreachable || kerr.IsRetriable(err) || kgo.IsRetryableBrokerErr(err)
-		if !retriable || ctx.Err() != nil || time.Now().After(deadline) {
+		if unreachable || kerr.IsRetriable(err) || kgo.IsRetryableBrokerErr(err) {
 			return err
 		}
-	}
+		final = err
+		return nil
+	})
+	return errors.Join(err, final)
 }
 
 // A node that stops also closes connections that have had no response yet, as Apache Kafka does.

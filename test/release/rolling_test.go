@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -84,14 +85,14 @@ type load struct {
 func startLoad(t *testing.T, c *kit.Cluster) *load {
 	connect := func(options ...kgo.Opt) *kgo.Client {
 		cl, err := kgo.NewClient(append(options, kgo.SeedBrokers(c.Addresses()...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
-			kgo.MetadataMinAge(50*time.Millisecond), kgo.RetryTimeout(patience), kgo.RequestRetries(1000), kgo.AlwaysRetryEOF())...)
+			kgo.MetadataMinAge(50*time.Millisecond), kgo.RetryTimeout(testwait.Limit), kgo.RequestRetries(1000), kgo.AlwaysRetryEOF())...)
 		check(t, err)
 		t.Cleanup(cl.Close)
 		return cl
 	}
 	l := &load{counts: map[string]int{}}
 	producer := connect()
-	transactor := connect(kgo.TransactionalID("load"), kgo.TransactionTimeout(patience))
+	transactor := connect(kgo.TransactionalID("load"), kgo.TransactionTimeout(testwait.Limit))
 	steps := map[string]func(context.Context, int) ([]*kgo.Record, error){
 		"batches": func(ctx context.Context, i int) ([]*kgo.Record, error) {
 			return produceRound(ctx, producer, "records", i)
@@ -184,7 +185,7 @@ func (l *load) awaitProgress(t *testing.T) {
 	l.mu.Lock()
 	before := maps.Clone(l.counts)
 	l.mu.Unlock()
-	eventually(t, func() error {
+	testwait.NoError(t, "the progress of the load", func() error {
 		if t.Failed() {
 			t.FailNow()
 		}
@@ -212,7 +213,7 @@ func verifyRecords(t *testing.T, c *kit.Cluster, acknowledged []*kgo.Record) int
 	position := func(r *kgo.Record) string { return fmt.Sprintf("%s-%d@%d", r.Topic, r.Partition, r.Offset) }
 	var stored map[string]string // positions by value
 	// The markers of the last transactions may follow their acknowledgement.
-	eventually(t, func() error {
+	testwait.NoError(t, "the acknowledged records", func() error {
 		stored = map[string]string{}
 		for _, topic := range []string{"records", "transactions"} {
 			records, err := committedRecords(t.Context(), cl, topic)

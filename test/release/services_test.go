@@ -15,7 +15,8 @@ import (
 	"barnabas/test/kit"
 )
 
-// TestServicesAreKept describes the routes and metrics of the four HTTP services.
+// TestServicesAreKept describes the routes and metrics of the HTTP services, and the results of
+// the short commands.
 func TestServicesAreKept(t *testing.T) {
 	t.Parallel()
 	node, services := startServices(t, binary(t))
@@ -32,6 +33,10 @@ func TestServicesAreKept(t *testing.T) {
 	})
 	expectFacts(t, "console-clusters", since("0.3"), func(t *testing.T) []string { return consoleClusters(t, node, services) })
 	expectFacts(t, "connector-gauges", since("0.3"), connectorGauges)
+	expectFacts(t, "short-commands", since("0.4"), func(t *testing.T) []string { return shortCommandResults(t, node, services["schema-registry"]) })
+	backup := startBackup(t, binary(t), node, "store=file://"+t.TempDir())
+	expectFacts(t, "backup-routes", since("0.4"), func(t *testing.T) []string { return serviceRoutes(t, backup) })
+	expectFacts(t, "backup-metrics", since("0.4"), func(t *testing.T) []string { return metricFacts(request(t, backup, "GET /metrics", "")) })
 }
 
 // consoleClusters starts a console with a named cluster, which refuses a key that it does not know.

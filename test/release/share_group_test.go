@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/base/testwait"
 )
 
 const (
@@ -36,7 +38,7 @@ func beginShareGroup(t *testing.T, cl *kgo.Client) {
 	beat.GroupID = shareGroup
 	beat.MemberID = shareMemberID
 	beat.SubscribedTopicNames = []string{"jobs"}
-	eventually(t, func() error {
+	testwait.NoError(t, "the member's assignment", func() error {
 		resp, err := beat.RequestWith(t.Context(), cl)
 		if err != nil {
 			return err
@@ -48,7 +50,7 @@ func beginShareGroup(t *testing.T, cl *kgo.Client) {
 		return nil
 	})
 	s := newShareSession(t, cl)
-	eventually(t, func() error { // the first fetch chooses the start offset
+	testwait.NoError(t, "the share group's first start offset", func() error { // the first fetch chooses the start offset
 		s.fetch()
 		return expectShareOffset(t, cl, 0, 0)
 	})
@@ -80,7 +82,7 @@ func continueShareGroup(t *testing.T, cl *kgo.Client) {
 	s.acknowledge(kgo.AckAccept, 2, 5, 6, 8, 9)
 	produceJobs(t, cl, 1)
 	s.expect(deliveries{10: 1})
-	eventually(t, func() error { return expectShareOffset(t, cl, 10, 1) })
+	testwait.NoError(t, "the share group's start offset", func() error { return expectShareOffset(t, cl, 10, 1) })
 }
 
 func produceJobs(t *testing.T, cl *kgo.Client, count int) {
@@ -135,7 +137,7 @@ func (s *shareSession) expect(want deliveries) {
 	s.t.Helper()
 	last := slices.Max(slices.Collect(maps.Keys(want)))
 	got := deliveries{}
-	eventually(s.t, func() error {
+	testwait.NoError(s.t, "the deliveries", func() error {
 		maps.Copy(got, s.fetch())
 		if got[last] == 0 {
 			return fmt.Errorf("only %v are delivered; want %v", got, want)

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -29,7 +30,7 @@ func startNewNode(t *testing.T, b *kit.Barnabas) *kit.Node {
 func expectDescription(t *testing.T, file string, describe func() ([]string, error)) {
 	t.Helper()
 	var got []string
-	eventually(t, func() (err error) {
+	testwait.NoError(t, "a description of the recorded state", func() (err error) {
 		got, err = describe()
 		return err
 	})
@@ -81,7 +82,7 @@ func committedRecords(ctx context.Context, cl *kgo.Client, topic string) (all []
 // awaitValues reads the values of a topic until done accepts them.
 func awaitValues(t *testing.T, cl *kgo.Client, topic string, done func([]string) bool) (values []string) {
 	t.Helper()
-	eventually(t, func() error {
+	testwait.NoError(t, "a topic's records", func() error {
 		records, err := committedRecords(t.Context(), cl, topic)
 		values = nil
 		for _, r := range records {
@@ -99,7 +100,7 @@ func commitOffset(t *testing.T, cl *kgo.Client, group, topic string, offset int6
 	t.Helper()
 	var offsets kadm.Offsets
 	offsets.AddOffset(topic, 0, offset, -1)
-	eventually(t, func() error { return kadm.NewClient(cl).CommitAllOffsets(t.Context(), group, offsets) })
+	testwait.NoError(t, "the commit of an offset", func() error { return kadm.NewClient(cl).CommitAllOffsets(t.Context(), group, offsets) })
 }
 
 // expectKept requires each fact that the release gave about recorded state.
@@ -111,6 +112,11 @@ func expectKept(t *testing.T, file string, facts []string) {
 	if gone := without(readLines(t, file), facts); len(gone) > 0 {
 		t.Fatalf("removed or changed since the release:\n%s", strings.Join(gone, "\n"))
 	}
+}
+
+// logOf returns a function that reads the log of a node.
+func logOf(t *testing.T, n *kit.Node) func() string {
+	return func() string { return strings.Join(readLines(t, n.LogFile()), "\n") }
 }
 
 var damageReport = regexp.MustCompile(`level=(WARN|ERROR).*(damaged|seal|checksum|repair|file has changed|checkpoint|cannot all be read)`)

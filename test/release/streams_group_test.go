@@ -10,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"barnabas/internal/base/testwait"
 )
 
 const (
@@ -113,7 +115,7 @@ func (m streamsMember) commit(t *testing.T, cl *kgo.Client, offset int64) {
 
 // awaitTasks sends heartbeats until the group is stable, and the members have all tasks and so many standbys.
 func awaitTasks(t *testing.T, cl *kgo.Client, members []streamsMember, standbys int) {
-	eventually(t, func() error {
+	testwait.NoError(t, "the members' tasks", func() error {
 		var active, standby []string
 		for _, m := range members {
 			if err := m.heartbeat(t, cl); err != nil {

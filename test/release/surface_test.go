@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -27,6 +28,7 @@ func TestSurfaceIsKept(t *testing.T) {
 	b := binary(t)
 	node := startUsedNode(t, b)
 	expectFacts(t, "commands", releases, func(t *testing.T) []string { return commands(t, b) })
+	expectFacts(t, "aliases", since("0.4"), commandAliases)
 	expectFacts(t, "configuration", releases, configurationKeys)
 	expectFacts(t, "routes", releases, func(t *testing.T) []string { return routes(t, node) })
 	expectFacts(t, "metrics", releases, func(t *testing.T) []string { return append(declaredMetrics(t), servedMetrics(t, node)...) })
@@ -51,7 +53,7 @@ func expectFacts(t *testing.T, name string, of []release, facts func(*testing.T)
 			}
 			released := readLines(t, file)
 			// Some metrics appear a moment after their cause.
-			eventually(t, func() error {
+			testwait.NoError(t, "the released facts", func() error {
 				gone := slices.DeleteFunc(without(released, found), func(fact string) bool {
 					replacement, changed := replacements[fact]
 					return changed && slices.Contains(found, replacement)
@@ -83,8 +85,8 @@ func startUsedNode(t *testing.T, b *kit.Barnabas) *kit.Node {
 	check(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Value: []byte("v")}).FirstErr())
 	var offsets kadm.Offsets
 	offsets.AddOffset("t", 0, 0, -1)
-	eventually(t, func() error { return admin.CommitAllOffsets(t.Context(), "g", offsets) })
-	eventually(t, func() error {
+	testwait.NoError(t, "the commit of an offset", func() error { return admin.CommitAllOffsets(t.Context(), "g", offsets) })
+	testwait.NoError(t, "the node's readiness", func() error {
 		if resp, page := call(t, node, "GET /readyz?caught-up=true&in-sync=true", ""); resp.StatusCode != http.StatusOK {
 			return fmt.Errorf("the node is not ready: %s", page)
 		}

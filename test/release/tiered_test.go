@@ -13,11 +13,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
-// tieredSettings upload every record, and leave only the last segment with records on the disk.
-var tieredSettings = []string{"remote.storage.enable=true", "segment.ms=2500", "local.retention.bytes=1"}
+// tieredSettings make the timestamps of writeBatches decide where the uploaded segments begin.
+var tieredSettings = []string{"remote.storage.enable=true", "segment.ms=2500"}
 
 // tieredTopics have records that are only remote, in partition 0.
 var tieredTopics = []string{"plain", "gzip", "transactions"}
@@ -26,7 +27,7 @@ var tieredTopics = []string{"plain", "gzip", "transactions"}
 const deletedTopicsFile = "remote-topics-deleted"
 
 // TestReleasedTieredStorage opens a node and the directory that it tiers to. That directory also has
-// a backup generation.
+// a backup.
 func TestReleasedTieredStorage(t *testing.T) {
 	t.Parallel()
 	b := binary(t)
@@ -45,9 +46,9 @@ func TestReleasedTieredStorage(t *testing.T) {
 	})
 }
 
-// prepareTieredNode prepares a node in dir that tiers to a prefix in store.
-func prepareTieredNode(t *testing.T, b *kit.Barnabas, dir, store, prefix string) *kit.Node {
-	node, err := kit.PrepareNode(b, dir, slices.Concat(timeless, kit.TieredDirectory(store, 1), []string{
+// prepareTieredNode prepares a node in dir that tiers to a prefix in the store that some keys name.
+func prepareTieredNode(t *testing.T, b *kit.Barnabas, dir string, store []string, prefix string) *kit.Node {
+	node, err := kit.PrepareNode(b, dir, slices.Concat(timeless, store, []string{
 		"rsm.config.key.prefix=" + prefix, "log.initial.task.delay.ms=0", "log.retention.check.interval.ms=100", "log.segment.delete.delay.ms=0",
 		"log.cleaner.enable=false", "metadata.log.max.record.bytes.between.snapshots=2000",
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS",
@@ -60,7 +61,7 @@ func prepareTieredNode(t *testing.T, b *kit.Barnabas, dir, store, prefix string)
 // prepareReleasedNode prepares the node that is recorded. Its store is the directory remote.
 func prepareReleasedNode(t *testing.T, b *kit.Barnabas) *kit.Node {
 	dir := t.TempDir()
-	return prepareTieredNode(t, b, dir, storeOf(dir), "released/")
+	return prepareTieredNode(t, b, dir, kit.TieredDirectory(storeOf(dir), 1), "released/")
 }
 
 func storeOf(dir string) string { return filepath.Join(dir, "remote") }
@@ -75,7 +76,7 @@ func recordTiered(t *testing.T, b *kit.Barnabas, archive string) {
 	admin := kadm.NewClient(cl)
 	createTopic(t, admin, "deleted", 1, tieredSettings...)
 	writeBatches(t, node, "deleted", kgo.NoCompression())
-	awaitLocalStart(t, node, "deleted", 1)
+	moveToStore(t, node, "deleted")
 	deleteTieredTopic(t, node, "deleted")
 
 	createTopic(t, admin, "plain", 1, tieredSettings...)
@@ -89,9 +90,9 @@ func recordTiered(t *testing.T, b *kit.Barnabas, archive string) {
 	writeBatches(t, node, "gzip", kgo.GzipCompression())
 	writeBatches(t, node, "transactions", kgo.ZstdCompression())
 	for _, topic := range tieredTopics {
-		awaitLocalStart(t, node, topic, (batches-1)*recordsPerBatch)
+		moveToStore(t, node, topic)
 	}
-	eventually(t, func() error {
+	testwait.NoError(t, "the upload of the last segment", func() error {
 		uploaded, err := filepath.Glob(filepath.Join(storeOf(node.Dir), "released", "plain-*", "0", "*0036-*.rsm-manifest"))
 		if err == nil && len(uploaded) == 0 {
 			err = errors.New("the last segment is not uploaded")
@@ -118,7 +119,7 @@ func continueTiered(t *testing.T, b *kit.Barnabas, r release) {
 
 	appendToTiered(t, node)
 	deleteTieredTopic(t, node, "gzip")
-	eventually(t, func() error {
+	testwait.NoError(t, "the id of the deleted topic", func() error {
 		if now := readLines(t, filepath.Join(node.DataDir(), deletedTopicsFile)); len(now) != 2 || len(without(deleted, now)) > 0 {
 			return fmt.Errorf("the ids of the deleted topics are %q; want %q and one more", now, deleted)
 		}
@@ -139,10 +140,20 @@ func appendToTiered(t *testing.T, node *kit.Node) {
 	expectLines(t, after, append(before, "new"))
 }
 
+// moveToStore uploads every record of writeBatches, and leaves only the last batch on the disk. The local
+// retention is set only now, because it would end segments at random offsets while they are written.
+func moveToStore(t *testing.T, node *kit.Node, topic string) {
+	admin := kadm.NewClient(newClient(t, node.Address()))
+	altered, err := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "local.retention.bytes", Value: new("1")}}, topic)
+	check(t, err)
+	check(t, altered[0].Err)
+	awaitLocalStart(t, node, topic, (batches-1)*recordsPerBatch)
+}
+
 // awaitLocalStart waits until the disk has no record below an offset of partition 0.
 func awaitLocalStart(t *testing.T, node *kit.Node, topic string, offset int64) {
 	t.Helper()
-	eventually(t, func() error {
+	testwait.NoError(t, "the deletion of uploaded segments", func() error {
 		start, err := kit.LocalStart(filepath.Join(node.DataDir(), topic+"-0"))
 		if err == nil && start < offset {
 			err = fmt.Errorf("the local log of %s starts at %d; want %d", topic, start, offset)
@@ -163,7 +174,7 @@ func deleteTieredTopic(t *testing.T, node *kit.Node, topic string) {
 	}
 	_, err := kadm.NewClient(newClient(t, node.Address())).DeleteTopic(t.Context(), topic)
 	check(t, err)
-	eventually(t, func() error {
+	testwait.NoError(t, "the deletion of a topic's objects", func() error {
 		if left := objects(); len(left) > 0 {
 			return fmt.Errorf("objects of a deleted topic are left: %q", left)
 		}
@@ -174,7 +185,7 @@ func deleteTieredTopic(t *testing.T, node *kit.Node, topic string) {
 // expectVerifiedStore waits until verify-remote finds nothing. A deletion that is under way is a finding.
 func expectVerifiedStore(t *testing.T, b *kit.Barnabas, node *kit.Node) {
 	const exitLoss = 3
-	eventually(t, func() error {
+	testwait.NoError(t, "a verified store", func() error {
 		out, err := b.Tool("cluster", "verify-remote", "--bootstrap-server", node.Address(), "--storage-config", node.Properties(), "--read-data")
 		check(t, err)
 		if out.Exit == exitLoss {

@@ -1,8 +1,6 @@
 package release
 
 import (
-	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -15,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -78,11 +77,7 @@ func TestReleaseWithoutTieringIsKeptOut(t *testing.T) {
 		}
 		return nil
 	}))
-	log, err := os.ReadFile(c.Node(1).LogFile())
-	check(t, err)
-	if !bytes.Contains(log, []byte("would destroy tiered topics such as 'tiered'")) {
-		t.Error("the controller has not logged why it refuses the broker")
-	}
+	testwait.Contains(t, logOf(t, c.Node(1)), "would destroy tiered topics such as 'tiered'")
 
 	// Upgraded again, the same directory serves everything as the only replica.
 	_ = second.Kill() // it has ended
@@ -98,8 +93,7 @@ func TestReleaseWithoutTieringIsKeptOut(t *testing.T) {
 	reader, err := kgo.NewClient(kgo.SeedBrokers(second.Address()), kgo.ConsumeTopics("tiered"))
 	check(t, err)
 	defer reader.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), kit.Patience)
-	defer cancel()
+	ctx := testwait.Context(t)
 	for next := 0; next < records; {
 		fetches := reader.PollFetches(ctx)
 		check(t, ctx.Err())

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -85,7 +86,7 @@ func writeCompacted(t *testing.T, node *kit.Node, admin *kadm.Client) {
 	cl := newClient(t, node.Address())
 	topics, err := admin.ListTopics(t.Context(), "compacted")
 	check(t, err)
-	eventually(t, func() error {
+	testwait.NoError(t, "compaction", func() error {
 		records, err := fetchAll(t.Context(), cl, topics["compacted"], 0, span{start: 0, end: batches * recordsPerBatch}, kgo.ReadUncommitted())
 		if err == nil && len(records) > 13+recordsPerBatch {
 			err = fmt.Errorf("%d records are left", len(records))
@@ -151,7 +152,7 @@ func joinGroups(t *testing.T, cl *kgo.Client) {
 	offsets.Add(kadm.Offset{Topic: "gzip", At: 7, LeaderEpoch: 0, Metadata: "seven"})
 	offsets.Add(kadm.Offset{Topic: "zstd", At: 40, LeaderEpoch: -1})
 	for _, group := range []string{"empty", "classic", "modern"} {
-		eventually(t, func() error { return kadm.NewClient(cl).CommitAllOffsets(t.Context(), group, offsets) })
+		testwait.NoError(t, "the commit of the offsets", func() error { return kadm.NewClient(cl).CommitAllOffsets(t.Context(), group, offsets) })
 	}
 
 	subscription := kmsg.ConsumerMemberMetadata{Topics: []string{"gzip"}}
@@ -184,7 +185,7 @@ func joinGroups(t *testing.T, cl *kgo.Client) {
 	beat.RebalanceTimeoutMillis = 60_000
 	beat.SubscribedTopicNames = []string{"gzip", "trimmed"}
 	beat.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
-	eventually(t, func() error {
+	testwait.NoError(t, "the member's assignment", func() error {
 		resp, err := beat.RequestWith(t.Context(), cl)
 		if err != nil {
 			return err
@@ -223,7 +224,7 @@ func writeTransaction(t *testing.T, node *kit.Node, id string, offset int64, end
 		return
 	}
 	check(t, end(cl))
-	eventually(t, func() error {
+	testwait.NoError(t, "the end of the transaction", func() error {
 		described, err := admin.DescribeTransactions(t.Context(), id)
 		if err == nil && !strings.HasPrefix(described[id].State, "Complete") {
 			err = fmt.Errorf("transaction %s is %s", id, described[id].State)
