@@ -47,12 +47,13 @@ func TestGoAPIIsCompatible(t *testing.T) {
 }
 
 // publicPackages returns the packages of the tree that another module can import, by path.
+// It leaves out the embedded manual, which is documented as no stable API.
 func publicPackages(t *testing.T) map[string]*types.Package {
 	listed, err := packages.Load(&packages.Config{Dir: tree(t), Mode: packages.NeedName}, "./...")
 	check(t, err)
 	var paths []string
 	for _, p := range listed {
-		if p.Name != "main" && !slices.Contains(strings.Split(p.PkgPath, "/"), "internal") {
+		if p.Name != "main" && p.PkgPath != "barnabas/docs" && !slices.Contains(strings.Split(p.PkgPath, "/"), "internal") {
 			paths = append(paths, p.PkgPath)
 		}
 	}
