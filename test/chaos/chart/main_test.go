@@ -21,12 +21,12 @@ var (
 
 // The releases that the tests upgrade from. Each number is also the tag of its image.
 const (
-	lastRelease = "0.3"
+	lastRelease = "0.4"
 	// releaseWithoutUpdater has the chart that leaves updates to Kubernetes.
 	releaseWithoutUpdater = "0.2"
 )
 
-var releaseCommits = map[string]string{releaseWithoutUpdater: "e911f70", lastRelease: "5bd11fac"}
+var releaseCommits = map[string]string{releaseWithoutUpdater: "e911f70", lastRelease: "c78d3718"}
 
 // These variables pass paths into the namespaces, from which nothing can be installed.
 const (
