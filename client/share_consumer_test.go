@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -234,11 +235,40 @@ func testFailureReachesItsWorker(t *testing.T, node *kafkatest.Node) {
 	errorIs(t, c.Close(), func(err error) bool { return strings.Contains(err.Error(), "omits the partition") }, "an unconfirmed acknowledgement")
 }
 
+// afterSessionEnd holds a member's fetch until the node has ended the session of its closed connection,
+// which releases its records. A new session that came sooner would keep them until their locks expire.
+func (q queue) afterSessionEnd(request kmsg.Request, forward func() kmsg.Response) kmsg.Response {
+	direct, err := kgo.NewClient(kgo.SeedBrokers(q.node.Addr()))
+	if err != nil {
+		q.t.Error(err)
+		return nil
+	}
+	defer direct.Close()
+	probe := kmsg.NewPtrShareAcknowledgeRequest()
+	probe.GroupID = &q.name
+	probe.MemberID = request.(*kmsg.ShareFetchRequest).MemberID
+	probe.ShareSessionEpoch = math.MaxInt32 // A request with a wrong epoch changes nothing.
+	err = testwait.Poll(q.t.Context(), func() error {
+		response, err := probe.RequestWith(q.t.Context(), direct.SeedBrokers()[0])
+		if err == nil && response.ErrorCode != kerr.ShareSessionNotFound.Code {
+			err = fmt.Errorf("the session is still open: %v", kerr.ErrorForCode(response.ErrorCode))
+		}
+		return err
+	})
+	if err != nil {
+		q.t.Error(err)
+	}
+	return forward()
+}
+
 func testLostResponse(t *testing.T, node *kafkatest.Node) {
 	q := newQueue(t, node, 2)
 	c := q.member()
 	r := take(t, c, "0#1", "1#1")
-	q.once(kmsg.ShareAcknowledge, func(kmsg.Request, func() kmsg.Response) kmsg.Response { return nil })
+	q.once(kmsg.ShareAcknowledge, func(kmsg.Request, func() kmsg.Response) kmsg.Response {
+		q.once(kmsg.ShareFetch, q.afterSessionEnd)
+		return nil
+	})
 	noFailure(t, r[0].Accept())
 	errorIs(t, c.Commit(testwait.Context(t), r[0]), func(error) bool { return true }, "an unconfirmed acknowledgement")
 	again := take(t, c, "0#2", "1#2")
