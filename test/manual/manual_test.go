@@ -28,8 +28,8 @@ const useDevPorts = "./barnabas profile create dev$$ -b 127.0.0.1:9092 --registr
 
 // elsewhere removes the commands that need the source tree. kit.BuildBarnabas runs the build,
 // the gate's unit stage the tests, and TestAnotherModuleUsesThePackages the last.
-var elsewhere = strings.NewReplacer("CGO_ENABLED=0 go build -trimpath ./cmd/barnabas && ", "",
-	"CGO_ENABLED=0 go test -trimpath -vet=off -timeout 30m ./...\n", "", useModule, "")
+var elsewhere = strings.NewReplacer("CGO_ENABLED=0 GOGC=400 go build -trimpath ./cmd/barnabas && ", "",
+	"CGO_ENABLED=0 GOGC=400 go test -trimpath -vet=off -timeout 30m ./...\n", "", useModule, "")
 
 var (
 	serverCommand = regexp.MustCompile(`(?m)^\./barnabas (dev|server)\b.*\n\z`)
