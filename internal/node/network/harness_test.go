@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"testing"
 	"time"
@@ -17,7 +18,12 @@ import (
 	"go.uber.org/goleak"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	// heapInUse also counts the gaps that garbage leaves, which grow with the time between collections.
+	// The bounds on memory hold at Go's default, so GOGC must not change it.
+	debug.SetGCPercent(100)
+	goleak.VerifyTestMain(m)
+}
 
 // handlerFunc is a Handler.
 type handlerFunc func(c *Conn, run []*Request)
