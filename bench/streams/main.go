@@ -1,6 +1,6 @@
 // Command streams compares package streams with Kafka Streams on one Barnabas broker.
 //
-// Each application runs in a process of its own, under exactly-once, on the same input topics.
+// Each application runs in a process of its own, on the same input.
 // Its output is compared with a model. README.md describes each row.
 //
 // Files:
@@ -9,6 +9,7 @@
 //	workloads.go     the inputs and their expected results
 //	topics.go        writing the input and checking the output
 //	process.go       running and measuring one application
+//	latency.go       the workload whose input arrives while the application runs
 //	worker.go        the applications in Go
 //	StreamsApp.java  the same applications in Java
 package main
@@ -27,7 +28,7 @@ import (
 )
 
 var (
-	only        = flag.String("only", "", "workloads to run: wordcount, windows, join, join-json (default: all)")
+	only        = flag.String("only", "", "workloads to run: wordcount, windows, join, join-json, lookup-latency (default: all)")
 	sideNames   = flag.String("sides", "go,java", "sides to run; the table needs both")
 	phases      = flag.String("phases", "process,restore,keys", "phases to run; restore needs process")
 	quick       = flag.Bool("quick", false, "a tenth of the records and keys; the JVM is not warm")
@@ -41,6 +42,7 @@ var (
 	budget      = flag.Int("budget", 0, "memory.budget.bytes in MiB (default: that of the package)")
 	jvmFlags    = flag.String("jvm", "", "flags for the JVM, such as -Xmx256m (default: none)")
 	binaryFile  = flag.String("binary", "", "the Barnabas to run (default: built from the tree)")
+	otherBuild  = flag.String("other", "", "another build of this program, whose Go applications run in place of the side java")
 	profile     = flag.String("profile", "", "directory for CPU and heap profiles of the Go side")
 	worker      = flag.Bool("worker", false, "internal: be the Go application")
 )
@@ -112,6 +114,10 @@ func compare() (err error) {
 		return err
 	}
 	c := &comparison{server: &kit.Barnabas{Binary: *binaryFile}, table: table.Table{Theirs: "Kafka Streams", Ours: "streams"}}
+	if *otherBuild != "" {
+		c.table.Theirs = filepath.Base(*otherBuild)
+		c.table.NoGoals = true
+	}
 	c.root, err = os.MkdirTemp("", "barnabas-streams-")
 	if err != nil {
 		return err
@@ -151,6 +157,10 @@ func (c *comparison) runWorkload(w workload) error {
 	if *quick {
 		w.records = w.records / 10
 		keyCount = keyCount / 10
+	}
+	if w.live {
+		w.records = max(w.records, 1)
+		return c.compareLatency(w)
 	}
 	var javaPeak float64
 	if listed(*phases, "process") {

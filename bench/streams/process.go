@@ -42,6 +42,15 @@ type side struct {
 	command, properties []string
 }
 
+// goSide returns a side that is a build of this program.
+func goSide(name string, command ...string) side {
+	s := side{name: name, command: command}
+	if *budget > 0 {
+		s.properties = []string{fmt.Sprint("memory.budget.bytes=", *budget*mebibyte)}
+	}
+	return s
+}
+
 // prepareSides returns the chosen sides, the one in Go first.
 func prepareSides(root string) (sides []side, err error) {
 	if listed(*sideNames, "go") {
@@ -49,14 +58,13 @@ func prepareSides(root string) (sides []side, err error) {
 		if err != nil {
 			return nil, err
 		}
-		s := side{name: "go", command: []string{self, "-worker", "-profile", *profile}}
-		if *budget > 0 {
-			s.properties = []string{fmt.Sprint("memory.budget.bytes=", *budget*mebibyte)}
-		}
-		sides = append(sides, s)
+		sides = append(sides, goSide("go", self, "-worker", "-profile", *profile))
 	}
 	if !listed(*sideNames, "java") {
 		return sides, nil
+	}
+	if *otherBuild != "" {
+		return append(sides, goSide("other", *otherBuild, "-worker")), nil
 	}
 	apache, err := kit.InstallApache()
 	if err != nil {
@@ -174,14 +182,21 @@ func (s side) restore(in *input, out *output) (r result, err error) {
 }
 
 // execute runs the application with an empty state directory until it has processed n records.
+// A live workload runs the application of join, with the default guarantee and commit interval.
 func (s side) execute(out *output, n int) (t *trace, err error) {
 	stateDir := filepath.Join(out.node.Dir, "state")
 	defer func() { err = errors.Join(err, os.RemoveAll(stateDir)) }()
 	ctx, cancel := context.WithTimeout(context.Background(), runTimeout)
 	defer cancel()
-	command := exec.CommandContext(ctx, s.command[0], slices.Concat(s.command[1:], []string{out.name, strconv.Itoa(n),
+	application := out.name
+	guarantee := []string{"processing.guarantee=exactly_once_v2", "commit.interval.ms=100"}
+	if out.live {
+		application = "join"
+		guarantee = nil
+	}
+	command := exec.CommandContext(ctx, s.command[0], slices.Concat(s.command[1:], []string{application, strconv.Itoa(n),
 		"bootstrap.servers=" + out.node.Address(), "application.id=" + out.applicationID, "state.dir=" + stateDir,
-		"processing.guarantee=exactly_once_v2", "commit.interval.ms=100", fmt.Sprint("num.stream.threads=", *threads)}, s.properties)...)
+		fmt.Sprint("num.stream.threads=", *threads)}, guarantee, s.properties)...)
 	command.Stderr = os.Stderr
 	stdin, err1 := command.StdinPipe()
 	stdout, err2 := command.StdoutPipe()

@@ -18,6 +18,9 @@ type workload struct {
 	write func(in *input, n int) int
 	// appends is true if every output record counts, and false if only the last of a key does.
 	appends bool
+	// live is true if the records are sent to a running application, to measure its latency.
+	// write then only fills the table.
+	live bool
 }
 
 var workloads = []workload{
@@ -25,6 +28,7 @@ var workloads = []workload{
 	{name: "windows", store: "sums", records: 2_500_000, write: writeAmounts},
 	{name: "join", store: "customers", records: 3_000_000, write: joinOf(textCustomer, textOrder), appends: true},
 	{name: "join-json", store: "customers", records: 2_000_000, write: joinOf(jsonCustomer, jsonOrder), appends: true},
+	{name: "lookup-latency", records: 600, write: writeRows, appends: true, live: true},
 }
 
 const (
