@@ -29,6 +29,8 @@ import (
 // schema's unit, and it is an error if that is not exact. If schema is empty, records are read as
 // they were written, and writing needs use.latest.version or use.schema.id; [GenericAvro]
 // needs neither. ctx bounds the fetching of references; without any, Avro does not contact the registry.
+//
+// It is an error if bytes follow the end of a record, unless avro.allow.trailing.bytes is true.
 func Avro[T any](ctx context.Context, c *Client, schema string, references ...Reference) (serde.Serde[T], error) {
 	own, err := c.parse(ctx, schemas.Avro, schema, references)
 	if err != nil {
@@ -131,12 +133,29 @@ func (c *avroCodec) fromPayload(payload []byte) []byte {
 // decode decodes a payload to where target points. Like Java, it ignores bytes after the record.
 func (c *avroCodec) decode(payload []byte, target any, options ...avro.Opt) error {
 	rest, err := c.schema.Decode(c.fromPayload(payload), target, options...)
-	if err == nil && len(rest) > 0 {
+	if err == nil {
+		c.warnOfTrailing(rest)
+	}
+	return err
+}
+
+// measureAvro fails for a payload whose value is malformed or too large. It leaves the bytes after
+// the value to the decoding that follows.
+func measureAvro(s schemas.Schema, dst, payload []byte) ([]byte, error) {
+	out, err := s.AppendJSON(dst, payload)
+	if errors.Is(err, model.ErrTrailingBytes) {
+		return out, nil
+	}
+	return out, err
+}
+
+// warnOfTrailing logs the first record of the schema that is followed by other bytes.
+func (c *avroCodec) warnOfTrailing(rest []byte) {
+	if len(rest) > 0 {
 		c.warned.Do(func() {
 			slog.Warn("bytes after the end of an Avro record are ignored; its schema id may be wrong", "bytes", len(rest))
 		})
 	}
-	return err
 }
 
 func (s *avroSerde[T]) Append(at *serde.Site, dst []byte, v T) ([]byte, error) {
@@ -177,24 +196,43 @@ func (s *avroSerde[T]) Decode(at *serde.Site, b []byte) (zero T, err error) {
 	}
 	r, err := s.readers.get(writer, func() (*avroCodec, error) { return s.loadReader(writer) })
 	if err == nil && r.expands {
-		err = s.validator.check(writer.Schema, schemas.Schema.AppendJSON, payload)
+		err = s.validator.check(writer.Schema, measureAvro, payload)
 	}
 	if err != nil {
 		return zero, err
 	}
 	if r.converts {
-		converted, err := model.AppendResolved(nil, s.reader.root, r.root, r.fromPayload(payload))
+		converted, rest, err := model.AppendResolved(nil, s.reader.root, r.root, r.fromPayload(payload))
 		if err != nil {
 			return zero, fmt.Errorf("the reader's schema cannot read the record: %w", err)
+		}
+		if err := s.checkTrailing(r, rest); err != nil {
+			return zero, err
 		}
 		r = s.reader
 		payload = r.toPayload(converted, 0)
 	}
 	var v T
-	if err := r.decode(payload, &v); err != nil {
+	rest, err := r.schema.Decode(r.fromPayload(payload), &v)
+	if err == nil {
+		err = s.checkTrailing(r, rest)
+	}
+	if err != nil {
 		return zero, err
 	}
 	return v, nil
+}
+
+// checkTrailing refuses the bytes that were left when r had read a record, unless the client allows them.
+// They may be harmless padding. But Avro's encoding has no field names, so a record that has gained a
+// field under its old schema id looks the same, and each field after the new one has then been misread.
+func (s *avroSerde[T]) checkTrailing(r *avroCodec, rest []byte) error {
+	if len(rest) > 0 && !s.client.allowsTrailingAvro {
+		return fmt.Errorf("%d %w, so it may have been written with another schema than its id names; "+
+			"set avro.allow.trailing.bytes=true to ignore such bytes", len(rest), model.ErrTrailingBytes)
+	}
+	r.warnOfTrailing(rest)
+	return nil
 }
 
 func (s *avroSerde[T]) loadReader(writer *registryclient.Schema) (*avroCodec, error) {

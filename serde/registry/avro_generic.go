@@ -139,7 +139,7 @@ func (s *genericAvroSerde) Append(at *serde.Site, dst []byte, v AvroValue) ([]by
 		return append(out, v.payload...), nil
 	}
 	start := len(out)
-	out, err = model.AppendResolved(out, w.convertTo.root, v.schema.codec.root, v.schema.codec.fromPayload(v.payload))
+	out, _, err = model.AppendResolved(out, w.convertTo.root, v.schema.codec.root, v.schema.codec.fromPayload(v.payload))
 	if err != nil {
 		return dst, fmt.Errorf("convert to schema id %d: %w", w.id, err)
 	}
@@ -184,7 +184,7 @@ func (s *genericAvroSerde) Decode(at *serde.Site, b []byte) (AvroValue, error) {
 	}
 	schema, err := s.readers.get(writer, func() (*AvroSchema, error) { return newAvroSchema(writer.Schema, len(writer.Sources)) })
 	if err == nil && schema.codec.expands {
-		err = s.validator.check(writer.Schema, schemas.Schema.AppendJSON, payload)
+		err = s.validator.check(writer.Schema, measureAvro, payload)
 	}
 	if err == nil {
 		// A malformed record must fail here, and not later when it is read from a store.

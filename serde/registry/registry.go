@@ -35,6 +35,8 @@ type Client struct {
 	firstWait, maxWait time.Duration
 	// strictJSON is json.fail.invalid.schema.
 	strictJSON bool
+	// allowsTrailingAvro is avro.allow.trailing.bytes.
+	allowsTrailingAvro bool
 	// topic, if set, replaces that of a site when a schema is chosen for writing.
 	topic string
 }
@@ -65,14 +67,18 @@ func NewClient(properties client.Properties) (*Client, error) {
 		}
 		return int(n)
 	}
+	boolean := func(name string) bool {
+		value := strings.ToLower(cmp.Or(strings.TrimSpace(property(name)), "false"))
+		if value != "true" && value != "false" {
+			err = errors.Join(err, fmt.Errorf("%s must be true or false", name))
+		}
+		return value == "true"
+	}
 	c := &Client{selection: selection, retries: number("max.retries", "3"),
 		firstWait: time.Duration(number("retries.wait.ms", "1000")) * time.Millisecond,
 		maxWait:   time.Duration(number("retries.max.wait.ms", "20000")) * time.Millisecond}
-	strict := strings.ToLower(cmp.Or(strings.TrimSpace(property("json.fail.invalid.schema")), "false"))
-	if strict != "true" && strict != "false" {
-		err = errors.Join(err, errors.New("json.fail.invalid.schema must be true or false"))
-	}
-	c.strictJSON = strict == "true"
+	c.strictJSON = boolean("json.fail.invalid.schema")
+	c.allowsTrailingAvro = boolean("avro.allow.trailing.bytes")
 	err = errors.Join(configErr, err)
 	if err != nil {
 		return nil, err

@@ -304,10 +304,9 @@ func TestOneSerdeRegistersEachDestinationAndRemembersNoError(t *testing.T) {
 	wantError(t, err, "", false)
 }
 
-func TestAvroFindsItsSchemaInAHeaderAndIgnoresTrailingBytes(t *testing.T) {
+func TestAvroFindsItsSchemaInAHeader(t *testing.T) {
 	s := must(registry.Avro[int](t.Context(), start(t).client(t), `"int"`))
 	data := must(s.Append(site("a"), nil, 7))
 	at := &serde.Site{Topic: "a", Headers: []client.Header{{Key: "__value_schema_id", Value: data[:5]}}}
 	wantEqual(t, must(s.Decode(at, data[5:])), 7)
-	wantEqual(t, must(s.Decode(site("a"), append(data, 0))), 7)
 }

@@ -1,6 +1,7 @@
 package avro
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 
@@ -21,6 +22,9 @@ type decoder struct {
 	asDefault bool
 }
 
+// ErrTrailingBytes is wrapped by the error for a payload that is a valid record and further bytes.
+var ErrTrailingBytes = errors.New("bytes follow the end of the record")
+
 // AppendJSON converts the binary encoding to Avro's JSON encoding.
 func (s *Schema) AppendJSON(dst, payload []byte) ([]byte, error) {
 	if len(payload) > limits.DataBytes {
@@ -38,11 +42,11 @@ func (s *Schema) AppendJSON(dst, payload []byte) ([]byte, error) {
 
 // finish returns the output, or dst if input remains or the output is too large.
 func (d *decoder) finish(dst []byte) ([]byte, error) {
-	if len(d.in.Data) > 0 {
-		return dst, fmt.Errorf("%d bytes follow the end of the record", len(d.in.Data))
-	}
 	if len(d.out) > d.end {
 		return dst, limits.TooLarge()
+	}
+	if len(d.in.Data) > 0 {
+		return dst, fmt.Errorf("%d %w", len(d.in.Data), ErrTrailingBytes)
 	}
 	return d.out, nil
 }

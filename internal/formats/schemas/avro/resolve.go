@@ -37,14 +37,14 @@ type resolver struct {
 
 // AppendResolved converts a payload of the type writer to the type reader, by the specification's
 // schema resolution. A union keeps its branch, and a time is converted to the reader's unit. It is
-// an error if a number would be rounded, overflow, or get another meaning or scale. Bytes after the value are ignored.
-// On error it returns dst unchanged.
-func AppendResolved(dst []byte, reader, writer *Node, payload []byte) ([]byte, error) {
+// an error if a number would be rounded, overflow, or get another meaning or scale. rest is the part of
+// the payload after the value. On error it returns dst unchanged.
+func AppendResolved(dst []byte, reader, writer *Node, payload []byte) (out, rest []byte, err error) {
 	c := resolver{in: Reader{Data: payload}, out: dst, end: len(dst) + limits.DataBytes}
 	if err := c.value(reader, writer, 0); err != nil {
-		return dst, err
+		return dst, nil, err
 	}
-	return c.out, nil
+	return c.out, c.in.Data, nil
 }
 
 func (c *resolver) long(n int64) { c.out = binary.AppendVarint(c.out, n) }
