@@ -86,6 +86,10 @@ func (t *Task) idleUntil(now time.Time) time.Time {
 	return now
 }
 
+// updateIdleCap notes how far a processed record was ahead of the wall clock. The clock of a test limits idle time
+// only once the task has had a record that is not far in its future, since a test may use timestamps of any year.
+func (t *Task) updateIdleCap(aheadMs int64) { t.idle.capped = t.idle.capped || aheadMs <= farAheadMs }
+
 // advanceIdle stops at the wall clock (invariant 6). Suppose that one record has put a clock an hour
 // ahead, in a partition that then goes quiet. If idle time were added, the clock would keep that lead, and
 // make all later records late. Instead it stands still until the wall clock has caught up.

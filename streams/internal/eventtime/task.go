@@ -19,8 +19,8 @@ type TaskConfig struct {
 	Versioned bool
 	// IgnoreLag makes the task go on while an input has records that are not fetched yet.
 	IgnoreLag bool
-	// TestClock is true if the wall clock is that of a test. It then limits idle time only once the task has had
-	// a record that is not far in its future, since a test may use timestamps of any year.
+	// TestClock is true if the wall clock is that of a test. It then does not always limit idle time;
+	// see updateIdleCap.
 	TestClock bool
 	// Undo registers a step that reverts a change if the current record is skipped. It may be nil.
 	Undo func(step func())
@@ -101,7 +101,7 @@ func (t *Task) End(in *Input, nowMs int64) (farAhead bool) {
 	in.Pop()
 	in.time = max(in.time, in.headTime)
 	farAhead = in.headTime-nowMs > farAheadMs
-	t.idle.capped = t.idle.capped || !farAhead
+	t.updateIdleCap(in.headTime - nowMs)
 	kept := t.kept || t.HasStreamTimers()
 	if kept || len(t.awaited) == 0 {
 		in.eventTime = max(in.eventTime, in.headTime)
