@@ -1,6 +1,7 @@
 package streams_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -53,5 +54,40 @@ func TestIdleWindowsCloseInATestWhoseTimestampsAreOfAnotherYear(t *testing.T) {
 	d.Advance(time.Minute)
 	if got := len(d.ReadRaw("out")); got != 1 {
 		t.Errorf("%d windows have closed", got)
+	}
+}
+
+// The offsets are those of the records' timestamps from the driver's clock, which stands still while they are sent.
+func TestIdleWindowsCloseInATestWhoseRecordsAreAheadOfItsClock(t *testing.T) {
+	const minute = time.Minute
+	in := streams.NewTopic("in", text, text)
+	for _, c := range []struct {
+		offsets []time.Duration
+		want    int
+	}{
+		{[]time.Duration{5 * minute}, 1},
+		{[]time.Duration{30 * minute}, 1},
+		{[]time.Duration{10 * time.Hour}, 1},
+		{[]time.Duration{0, 5 * minute}, 2},
+		{[]time.Duration{0, 5 * minute, 0}, 2}, // The last record is late.
+	} {
+		b := new(streams.Builder)
+		counts := streams.AggregateWindows("counts", streams.From(b, in), streams.Tumbling(minute, 0).CloseIdle(time.Second), streams.Count[string]())
+		streams.Final("closed", counts).To(streams.NewTopic("out", streams.WindowedSerde(text, minute), serde.Int64()))
+		d := streamstest.New(t, b, nil)
+		for _, offset := range c.offsets {
+			streamstest.SendRecord(d, in, streams.Record[string, string]{Key: "k", Time: d.Now().Add(offset)})
+		}
+		d.Advance(minute)
+		if got := len(d.ReadRaw("out")); got != c.want {
+			t.Errorf("%v: %d windows have closed, want %d", c.offsets, got, c.want)
+		}
+		streamstest.SendRecord(d, in, streams.Record[string, string]{Key: "k", Time: d.Now()})
+		streamstest.SendRecord(d, in, streams.Record[string, string]{Key: "k", Time: d.Now().Add(slices.Max(c.offsets) + 10*minute)})
+		d.ReadRaw("out")
+		d.Advance(minute)
+		if got := len(d.ReadRaw("out")); got != 1 {
+			t.Errorf("%v: %d windows have closed after another record that is ahead, want 1", c.offsets, got)
+		}
 	}
 }

@@ -138,8 +138,9 @@ func (d *Driver) check(err error) {
 // Now returns the wall-clock time.
 func (d *Driver) Now() time.Time { return d.engine.now() }
 
-// Advance moves the wall clock and runs the punctuators that become due. CloseIdle does not take stream time past
-// that clock, unless all of a task's timestamps are over an hour ahead of it, as those of a later year are.
+// Advance moves the wall clock and runs the punctuators that become due. So that a test can use any timestamps,
+// CloseIdle can take stream time past that clock, which it never does in an application. Once that has happened, it
+// stops at the clock whenever the task's last record was not ahead of it.
 func (d *Driver) Advance(by time.Duration) {
 	d.t.Helper()
 	d.check(d.engine.advance(by))

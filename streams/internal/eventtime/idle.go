@@ -16,8 +16,10 @@ type idleness struct {
 	// knownUntil is a moment whose records the task has all been given. It is zero in a task without a Thread,
 	// which takes SetCaughtUp to be current.
 	knownUntil time.Time
-	// capped is true if the wall clock limits the idle clocks; see TaskConfig.TestClock.
+	// capped is true if the wall clock limits the idle clocks; see updateIdleCap.
 	capped bool
+	// passedWallClock is true once idle time has taken a clock past the wall clock, which happens only in a test.
+	passedWallClock bool
 	// unreachable is true if the end of an input could not be listed last time.
 	unreachable bool
 }
@@ -86,9 +88,17 @@ func (t *Task) idleUntil(now time.Time) time.Time {
 	return now
 }
 
-// updateIdleCap notes how far a processed record was ahead of the wall clock. The clock of a test limits idle time
-// only once the task has had a record that is not far in its future, since a test may use timestamps of any year.
-func (t *Task) updateIdleCap(aheadMs int64) { t.idle.capped = t.idle.capped || aheadMs <= farAheadMs }
+// updateIdleCap notes how far a processed record was ahead of the wall clock. A real wall clock always limits idle time.
+//
+// A test often makes up its timestamps without regard to its clock. It sends a record that is five minutes
+// ahead, lets a minute pass, and expects the window to close. So the clock of a test is no limit at first. It
+// becomes one when idle time has passed it and the test then sends a record that is not ahead of it. Such a test
+// imitates live producers, of which one had a fast clock, and should get the results of an application.
+func (t *Task) updateIdleCap(aheadMs int64) {
+	if t.config.TestClock {
+		t.idle.capped = t.idle.passedWallClock && aheadMs <= 0
+	}
+}
 
 // advanceIdle stops at the wall clock (invariant 6). Suppose that one record has put a clock an hour
 // ahead, in a partition that then goes quiet. If idle time were added, the clock would keep that lead, and
@@ -105,6 +115,7 @@ func (t *Task) advanceIdle(clocks []*Clock, elapsed time.Duration, now time.Time
 	if t.idle.capped {
 		goal = min(goal, now.UnixMilli())
 	}
+	t.idle.passedWallClock = t.idle.passedWallClock || goal > now.UnixMilli()
 	for _, c := range clocks {
 		c.Advance(goal)
 	}
