@@ -25,7 +25,7 @@ type Fold[V, A any] struct {
 	Merge func(A, A) A
 }
 
-// Count is the Fold that counts values.
+// Count is the Fold that counts values. No order of records changes a count, so its store needs no AnyOrder.
 //
 //go:noinline
 func Count[V any]() Fold[V, int64] {

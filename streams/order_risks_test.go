@@ -2,12 +2,14 @@ package streams_test
 
 import (
 	"bytes"
+	"fmt"
 	"log/slog"
 	"strings"
 	"testing"
 	"time"
 
 	"barnabas/client"
+	"barnabas/serde"
 	"barnabas/streams"
 )
 
@@ -87,6 +89,75 @@ func TestNewAndTheDescriptionNameEachOperatorThatDependsOnOrder(t *testing.T) {
 			if strings.Count(said, "\n") != min(len(c.want), 1) || !strings.Contains(said, c.want) || !strings.Contains(said, c.remedy) {
 				t.Errorf("%s: got %q", name, said)
 			}
+		}
+	}
+}
+
+// Each case begins with records that reach an aggregation through a repartition topic.
+func TestWarningsAtAndAfterAnAggregation(t *testing.T) {
+	type keyed = streams.Keyed[string, string]
+	type numbers = streams.Stream[string, int64]
+	type record = streams.Record[string, int64]
+	number := serde.Int64()
+	count := streams.Count[string]()
+	minutes := streams.Tumbling(time.Minute, 0)
+	sessions := streams.Session(time.Minute, 0)
+	concatenate := streams.Reduce(text, func(a, b string) string { return a + b })
+	counts := func(name string, s keyed) streams.Table[string, int64] { return streams.Aggregate(name, s, count) }
+	groupSizes := func(s keyed) streams.Table[string, int64] {
+		groups := streams.Regroup("groups", counts("n", s), text, text, func(key string, n int64) (string, string) { return fmt.Sprint(n), key })
+		return streams.AggregateTable("sizes", groups, count)
+	}
+	keep := func(s numbers) { s.ByKey("again", text, number).ToTable("after") }
+	fold := func(s numbers) {
+		streams.Aggregate("after", s.ByKey("again", text, number), streams.Reduce(number, func(a, b int64) int64 { return 2*a + b }))
+	}
+	even := func(r record) bool { return r.Value%2 == 0 }
+	for name, c := range map[string]struct {
+		build func(keyed)
+		want  string // the store that is named, if any
+	}{
+		"counts of windows":  {build: func(s keyed) { streams.Final("f", streams.AggregateWindows("n", s, minutes, count)) }},
+		"counts of sessions": {build: func(s keyed) { streams.AggregateWindows("n", s, sessions, count) }},
+		"counts of rows":     {build: func(s keyed) { groupSizes(s) }},
+		"a table of counts":  {build: func(s keyed) { keep(counts("n", s).Stream()) }},
+		"a table of filtered and mapped counts": {build: func(s keyed) {
+			keep(streams.MapValues(counts("n", s).Stream().Filter(even), func(r record) (int64, error) { return r.Value / 2, nil }))
+		}},
+		"a table of counts with other partitions": {build: func(s keyed) { keep(counts("n", s).Stream().Repartition("wider", text, number, 8).Stream) }},
+		"a table of final counts": {build: func(s keyed) {
+			streams.Final("f", streams.AggregateWindows("n", s, minutes, count)).ByKey("again", streams.WindowedSerde(text, time.Minute), number).ToTable("after")
+		}},
+		"a table of counts of rows": {build: func(s keyed) { keep(groupSizes(s).Stream()) }},
+		"a table of joined counts": {build: func(s keyed) {
+			joined := streams.JoinTables(counts("n", s), counts("m", s), streams.Inner)
+			keep(streams.MapTable(joined, func(_ string, p streams.Pair[int64, int64]) int64 { return p.Left + p.Right }).Stream())
+		}},
+		"a fold of counts": {build: func(s keyed) { fold(counts("n", s).Stream()) }},
+		"a table of a fold that accepts any order": {build: func(s keyed) {
+			streams.Aggregate("all", s, concatenate, streams.AnyOrder()).Stream().ByKey("again", text, text).ToTable("after")
+		}},
+
+		"a table of a fold that does not": {want: "all", build: func(s keyed) {
+			streams.Aggregate("all", s, concatenate).Stream().ByKey("again", text, text).ToTable("after")
+		}},
+		"a table of counts with a new key": {want: "after", build: func(s keyed) {
+			keep(streams.Map(counts("n", s).Stream(), func(r record) (string, int64, error) { return "one", r.Value, nil }))
+		}},
+		"a table of merged counts":           {want: "after", build: func(s keyed) { keep(counts("n", s).Stream().Merge(counts("m", s).Stream())) }},
+		"a table of filtered counts of rows": {want: "after", build: func(s keyed) { keep(groupSizes(s).Stream().Filter(even)) }},
+		"a fold of counts of rows":           {want: "after", build: func(s keyed) { fold(groupSizes(s).Stream()) }},
+		"a processor of counts, which can compare keys": {want: "after", build: func(s keyed) {
+			streams.Process(counts("n", s).Stream(), func(*streams.Task, func(record)) func(record) error { return nil }, streams.NewStore("after", text, number))
+		}},
+	} {
+		b := new(streams.Builder)
+		c.build(streams.From(b, streams.NewTopic("in", text, text)).Repartition("r", text, text, 0))
+		description, err := b.Describe()
+		check(t, err)
+		_, section, _ := strings.Cut(description, "Results that depend on the order of records:\n")
+		if strings.Count(section, "\n") != min(len(c.want), 1) || (c.want != "" && !strings.Contains(section, "(store "+c.want+")")) {
+			t.Errorf("%s: got %q", name, section)
 		}
 	}
 }

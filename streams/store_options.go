@@ -46,8 +46,8 @@ func Versioned(history time.Duration) StoreOption {
 }
 
 // AnyOrder declares that the results that come from a store are acceptable in whatever order records arrive from
-// different partitions, as those of a sum are. It only removes the store's operator, and the lookups in it, from the
-// warnings of New about that order; see "Time order" in docs/streams/running.md.
+// different partitions, as those of a sum are. It only removes the store's operator, the lookups in it, and the
+// tables and folds of its updates from the warnings of New about that order; see "Time order" in docs/streams/running.md.
 func AnyOrder() StoreOption { return func(o *storeOptions) { o.anyOrder = true } }
 
 var errVersionedOption = errors.New("only TableFrom and ToTable take the option Versioned")

@@ -39,6 +39,7 @@ func (t *Topology) riskOf(sub *Subtopology, n *Node) (cause, remedy string) {
 	case !slices.ContainsFunc(n.Stores, mayNeedOrder):
 	case n.LooksUp:
 		return t.lookupRisk(n)
+	case t.followsUpdatesOfOneKey(n):
 	case n.NeedsOrder && n.fedByRepartition() && !slices.ContainsFunc(sub.Nodes, lookedUp):
 		return "in a backlog, records from different partitions reach it through a repartition topic in any order",
 			"key the input topic as the operator needs it, or make the result independent of that order and give the store the option AnyOrder"
