@@ -46,6 +46,7 @@ type Driver struct {
 	engine   engine
 	closes   bool // whether the engine is closed at the end of the test
 	stopped  bool // whether Backlog is calling its function
+	overlaps bool // whether Live is calling its function
 	output   map[string][]*client.Record
 	err      error
 }
@@ -60,6 +61,8 @@ type engine interface {
 	advance(time.Duration) error
 	// settle processes and commits until nothing is left to do.
 	settle() error
+	// proceed does some of that work, or none.
+	proceed() error
 	// restart starts the tasks from their last commit.
 	restart() error
 	// needsClose reports whether close must be called at the end of the test.
@@ -125,6 +128,9 @@ func (d *Driver) settle() error {
 		return nil
 	}
 	defer d.closeAtEnd()
+	if d.overlaps {
+		return d.engine.proceed()
+	}
 	return d.engine.settle()
 }
 
@@ -165,6 +171,17 @@ func (d *Driver) Backlog(send func()) {
 	send()
 	d.stopped = false
 	d.Restart()
+}
+
+// Live calls send while the application runs, without waiting for the results of each record. With NewPartitioned
+// the seed decides how far the threads come after each Send and Advance, so a row can change while a record is still
+// in a repartition topic. Live returns when all records are processed. An error fails the test.
+func (d *Driver) Live(send func()) {
+	d.t.Helper()
+	d.overlaps = true
+	send()
+	d.overlaps = false
+	d.check(d.settle())
 }
 
 // SendRaw appends an undecoded record to a topic that the topology reads, and processes it and

@@ -55,6 +55,7 @@ func (p partitioned) send(r client.ProducerRecord) error { return p.cluster.Appe
 func (p partitioned) partitions(topic string) int32      { return p.cluster.Partitions(topic) }
 func (p partitioned) now() time.Time                     { return p.cluster.Now() }
 func (p partitioned) settle() error                      { return p.cluster.Settle() }
+func (p partitioned) proceed() error                     { return p.cluster.Proceed() }
 func (p partitioned) restart() error                     { return p.cluster.Restart() }
 func (p partitioned) needsClose() bool                   { return true }
 func (p partitioned) close() error                       { return p.cluster.Close() }

@@ -169,6 +169,8 @@ func (d *single) settle() error {
 	}
 }
 
+func (d *single) proceed() error { return nil }
+
 // takeNext removes the oldest among the first waiting records of each topic.
 func (d *single) takeNext() *client.Record {
 	seen := map[string]bool{}

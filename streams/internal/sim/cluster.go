@@ -252,6 +252,16 @@ func (c *Cluster) Step() error {
 	return c.threads[c.random.IntN(len(c.threads))].step(c.chance)
 }
 
+// Proceed takes a number of steps that follows from the seed: none, a few, or enough for a record to pass several tasks.
+func (c *Cluster) Proceed() error {
+	for range c.random.IntN(pick(c, 1, 5, 50) * len(c.threads)) {
+		if err := c.Step(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // writeMarkers writes the next marker of each transaction that has ended, as long as more reports true.
 func (c *Cluster) writeMarkers(more func() bool) {
 	c.ending = slices.DeleteFunc(c.ending, func(t *transaction) bool {
