@@ -151,6 +151,7 @@ type streamJoiner[K, L, R any] struct {
 	// sequence number (4 bytes) that keeps duplicates apart.
 	stores      [2]*task.Store
 	waiting     *unmatchedStore // nil in an inner join
+	misses      [2]*missCounter // nil unless it is an inner join
 	keys        *codec[K]
 	leftValues  *codec[L]
 	rightValues *codec[R]
@@ -166,6 +167,10 @@ func (j *streamJoin[K, L, R]) open(t *task.Task) *streamJoiner[K, L, R] {
 			leftValues: valueCodec(t, j.left, left.Changelog.Topic()), rightValues: valueCodec(t, j.right, right.Changelog.Topic())}
 		right.RecoverClock(op.clock)
 		if j.unmatched == nil {
+			unmatched := t.NewUnmatched(j.out.node.Label())
+			for s := range op.misses {
+				op.misses[s] = &missCounter{unmatched: unmatched, waitMs: j.aheadMs[s] + j.graceMs, waiting: map[uint64]int64{}}
+			}
 			return op
 		}
 		op.waiting = &unmatchedStore{task: t, store: t.Store(j.unmatched), clock: t.Store(j.unmatched).Clock(j.name + "/released"),
@@ -204,6 +209,7 @@ func joinInput[K, L, R, V, O any](op *streamJoiner[K, L, R], s side, values *cod
 	)
 	own := op.stores[s]
 	partners := op.stores[s.other()]
+	inner := op.waiting == nil
 	// The operators downstream cannot reach the store that is being read.
 	match := func(suffix, value []byte) bool {
 		timestamp := r.Time.UnixMilli()
@@ -211,6 +217,8 @@ func joinInput[K, L, R, V, O any](op *streamJoiner[K, L, R], s side, values *cod
 		matched = true
 		if op.outer[s.other()] {
 			op.waiting.remove(s.other(), partnerTime, key, timestamp)
+		} else if inner {
+			op.misses[s.other()].matched(key, partnerTime)
 		}
 		result := withValue(&r, pair(r.Value, others.decodeStored(bytes.Clone(value)), true))
 		result.Time = time.UnixMilli(max(timestamp, partnerTime))
@@ -244,12 +252,18 @@ func joinInput[K, L, R, V, O any](op *streamJoiner[K, L, R], s side, values *cod
 			last := max(timestamp+op.aheadMs[s], 0)
 			partners.Check(partners.Layout.(*state.Duplicates).Fetch(key, max(timestamp-op.aheadMs[s.other()], 0), last, match))
 			switch {
+			case !matched && inner:
+				op.misses[s].add(key, timestamp)
 			case matched || !op.outer[s]:
 			case last < now:
 				op.emit(withValue(&r, pair(r.Value, none, false)))
 			default:
 				op.waiting.add(s, timestamp, key, value)
 			}
+		}
+		if inner {
+			op.misses[leftSide].expire(now)
+			op.misses[rightSide].expire(now)
 		}
 		if !r.NullValue && own.Layout.(*state.Duplicates).Expired(timestamp) {
 			op.task.Late(op.name, timestamp, now)

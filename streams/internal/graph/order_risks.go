@@ -18,7 +18,7 @@ func (t *Topology) OrderRisks() (risks []OrderRisk) {
 	for _, sub := range t.Subtopologies {
 		for _, n := range sub.Nodes {
 			if cause, remedy := t.riskOf(sub, n); cause != "" {
-				risks = append(risks, OrderRisk{Operator: n.label(), Cause: cause, Remedy: remedy})
+				risks = append(risks, OrderRisk{Operator: n.Label(), Cause: cause, Remedy: remedy})
 			}
 		}
 	}
@@ -68,8 +68,8 @@ func (t *Topology) delayBefore(n *Node) (delay time.Duration) {
 
 func mayNeedOrder(s *task.StoreSpec) bool { return !s.Global && !s.AnyOrder }
 
-// label names a node with what the application has named: its topic or its first store.
-func (n *Node) label() string {
+// Label names a node with what the application has named: its topic or its first store.
+func (n *Node) Label() string {
 	switch {
 	case n.Source != nil:
 		return fmt.Sprintf("%s (topic %s)", n.Name(), n.Source.Topic.Name)

@@ -91,6 +91,7 @@ func (m *taskMetrics) read() []sample {
 		add := func(of family, n int64) { samples = append(samples, sample{family: of, task: id, value: float64(n)}) }
 		add(taskProcessed, f.counters.Processed.Load())
 		add(taskDropped, f.counters.Dropped.Load())
+		add(taskUnmatched, f.counters.Unmatched.Load())
 		add(taskLate, f.counters.Late.Load())
 		add(taskFailed, f.counters.Skipped.Load()+f.counters.DeadLetters.Load())
 		samples = append(samples, f.samples...)

@@ -28,6 +28,7 @@
 //	history.go     the changelog of a versioned store
 //	earlier.go     the rows of a table that updates past the watermark have replaced
 //	late.go        counting and logging late records
+//	unmatched.go   counting and logging the records that inner joins drop
 //	usage.go       the time and other figures of a task, for its metrics
 //	unit.go        units of work, failures and dead letters
 //	output.go      output records

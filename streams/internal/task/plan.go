@@ -124,6 +124,8 @@ type Counters struct {
 	Processed atomic.Int64
 	// Dropped counts records that an operator ignored for a null key or value.
 	Dropped atomic.Int64
+	// Unmatched counts records that an inner lookup or join dropped for lack of a row or a partner.
+	Unmatched atomic.Int64
 	// Late counts records that arrived after their window had closed or expired.
 	Late atomic.Int64
 	// Skipped and DeadLetters count failed units by the handler's verdict.

@@ -67,6 +67,7 @@ func (t *Task) CacheUsage(spec *StoreSpec) (u CacheUsage, cached bool) {
 func (c *Counters) AddTo(sum *Counters) {
 	sum.Processed.Add(c.Processed.Load())
 	sum.Dropped.Add(c.Dropped.Load())
+	sum.Unmatched.Add(c.Unmatched.Load())
 	sum.Late.Add(c.Late.Load())
 	sum.Skipped.Add(c.Skipped.Load())
 	sum.DeadLetters.Add(c.DeadLetters.Load())
