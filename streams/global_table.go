@@ -118,12 +118,13 @@ func storedForm[V any](c *codec[V], v V, r *client.Record) []byte {
 // partitioned like the table. how is Inner or Left. Records with a null value are dropped.
 func LookupGlobal[K, L, G, R any](s Stream[K, L], tb GlobalTable[G, R], how JoinKind, keyOf func(Record[K, L]) (G, bool)) Stream[K, Pair[L, R]] {
 	n := graph.Node{Kind: "lookup-global", Stores: []*task.StoreSpec{tb.spec}, JoinsNullKeys: how == Left}
-	out := derive(s.flow, n, func(t *task.Task, emit func(Record[K, Pair[L, R]])) func(Record[K, L]) {
+	var out *flow[Record[K, Pair[L, R]]]
+	out = derive(s.flow, n, func(t *task.Task, emit func(Record[K, Pair[L, R]])) func(Record[K, L]) {
 		topic := tb.node.Source.Topic.Name
 		store := t.Store(tb.spec)
 		keys := tb.keyCodec(t)
 		values := valueCodec(t, tb.value, topic)
-		return lookupIn(t, func(key G) (value R, _ int64, _ bool) {
+		return lookupIn(t, out.node, func(key G) (value R, _ int64, _ bool) {
 			local := store.Get(keys.encode(key))
 			if local == nil {
 				return value, 0, false

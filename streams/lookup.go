@@ -7,27 +7,23 @@ import (
 	"barnabas/streams/internal/task"
 )
 
-// Lookup joins each record of a stream with the table's value of its key. Live input finds every row that was
-// acknowledged before the record was sent, and a backlog finds the row of the record's time; see "Time order" in
-// docs/streams/running.md. A table with the option Versioned always gives the row of the record's time. how is
-// Inner or Left. Records with a null value are dropped, and so are those with a null key in an inner join.
+// Lookup joins each record of a stream with the table's value of its key. Behind a repartition that is the row of
+// the record's time, or if the key had none, its first later row within lookup.tolerance.ms. Without a repartition,
+// records and rows meet in the order of Kafka Streams. "Lookups" in docs/streams/joins.md has the rules. A table with the
+// option Versioned gives only the row of the record's time. how is Inner or Left. Records with a null value are dropped.
+// An inner join also drops those with a null key, and those without a row, which records_unmatched_total counts.
 func Lookup[K, L, R any](s Keyed[K, L], tb Table[K, R], how JoinKind) Stream[K, Pair[L, R]] {
 	out := addLookup(s, tb, how)
-	v := latest
-	if graph.KeepEarlier(s.flow.node, tb.flow.node) {
-		v = rewound
-	}
+	rewinds := graph.KeepEarlier(s.flow.node, tb.flow.node)
 	graph.PrepareLookup(tb.flow.node)
 	attach(s.flow, func(t *task.Task) func(Record[K, L]) {
-		if tb.history != nil {
-			return lookupAsOf(t, tb.history, how, emitter(t, out))
+		switch {
+		case tb.history != nil:
+			return lookupAsOf(t, out, tb.history.open(t), how)
+		case rewinds:
+			return lookupAsOf(t, out, rowAsOf(t, tb.lookup(t, rewound)), how)
 		}
-		timestamp := lookupTime(t)
-		keyOf := func(r Record[K, L]) (K, bool) {
-			*timestamp = r.Time.UnixMilli()
-			return r.Key, !r.NullKey
-		}
-		return lookupIn(t, tb.lookup(t, v), how, keyOf, emitter(t, out))
+		return lookupIn(t, out.node, tb.lookup(t, latest), how, ownKey, emitter(t, out))
 	})
 	return Stream[K, Pair[L, R]]{flow: out}
 }
@@ -51,8 +47,26 @@ func requireInnerOrLeft(n *graph.Node, how JoinKind) {
 	}
 }
 
-func lookupIn[K, L, G, R any](t *task.Task, get getter[G, R], how JoinKind, keyOf func(Record[K, L]) (G, bool),
+func ownKey[K, V any](r Record[K, V]) (key K, exists bool) { return r.Key, !r.NullKey }
+
+// lookupAsOf is lookupIn for a row that depends on each record's timestamp.
+func lookupAsOf[K, L, R any](t *task.Task, out *flow[Record[K, Pair[L, R]]], asOf func(key K, timestampMs int64) (R, bool), how JoinKind) func(Record[K, L]) {
+	var timeMs int64
+	get := func(key K) (R, int64, bool) {
+		value, found := asOf(key, timeMs)
+		return value, 0, found
+	}
+	join := lookupIn(t, out.node, get, how, ownKey, emitter(t, out))
+	return func(r Record[K, L]) {
+		timeMs = r.Time.UnixMilli()
+		join(r)
+	}
+}
+
+// lookupIn returns the operator of node n.
+func lookupIn[K, L, G, R any](t *task.Task, n *graph.Node, get getter[G, R], how JoinKind, keyOf func(Record[K, L]) (G, bool),
 	emit func(Record[K, Pair[L, R]])) func(Record[K, L]) {
+	unmatched := t.NewUnmatched(n.Label())
 	return func(r Record[K, L]) {
 		if r.NullValue {
 			t.Counters().Dropped.Add(1)
@@ -61,6 +75,9 @@ func lookupIn[K, L, G, R any](t *task.Task, get getter[G, R], how JoinKind, keyO
 		pair := Pair[L, R]{Left: r.Value, HasLeft: true}
 		if key, ok := keyOf(r); ok {
 			pair.Right, _, pair.HasRight = get(key)
+			if !pair.HasRight && how == Inner && !t.Failed() {
+				unmatched.Add(1, t.Origin(), r.Time.UnixMilli())
+			}
 		} else if how == Inner {
 			t.Counters().Dropped.Add(1)
 		}

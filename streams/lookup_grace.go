@@ -39,7 +39,7 @@ func LookupWithGrace[K, L, R any](name string, s Keyed[K, L], tb Table[K, R], ho
 		store := t.Store(spec)
 		topic := store.Changelog.Topic()
 		buffer := &graceBuffer[K, L]{task: t, store: store, queue: store.Layout.(*state.Queue), clock: store.Clock(spec.Name), graceMs: grace.Milliseconds(),
-			key: keyCodec(t, s.key, topic), value: valueCodec(t, s.value, topic), join: lookupAsOf(t, tb.history, how, emitter(t, out))}
+			key: keyCodec(t, s.key, topic), value: valueCodec(t, s.value, topic), join: lookupAsOf(t, out, tb.history.open(t), how)}
 		t.AddBacklog(buffer)
 		return buffer.add
 	})

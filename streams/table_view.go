@@ -1,10 +1,49 @@
 package streams
 
-import "barnabas/streams/internal/task"
+import (
+	"math"
 
-// lookupTime returns the task's variable for the timestamp of the record that is being looked up.
-func lookupTime(t *task.Task) *int64 {
-	return task.Shared(t, rewound, func() *int64 { return new(int64) })
+	"barnabas/streams/internal/task"
+)
+
+const (
+	// never is later than every update.
+	never = math.MaxInt64
+	// maxLaterVersions bounds the versions of a key that a lookup tries one by one. A filter can reject each update
+	// of a busy key.
+	maxLaterVersions = 16
+)
+
+// lookupTime is the time as of which the tables of a task are read in the view rewound.
+type lookupTime struct {
+	timestampMs int64
+	// nextUpdateMs is the time of the first update that a read has left out, or never.
+	nextUpdateMs int64
+}
+
+func lookupTimeOf(t *task.Task) *lookupTime {
+	return task.Shared(t, rewound, func() *lookupTime { return new(lookupTime) })
+}
+
+// rowAsOf returns a function that gives a key's row at a time, or if it had none, its first later row within the
+// tolerance. get must have the view rewound. It is asked again for each later version, because a table that is derived
+// from stores, as by a filter, can lack a key that they have.
+func rowAsOf[K, V any](t *task.Task, get getter[K, V]) func(key K, timestampMs int64) (V, bool) {
+	at := lookupTimeOf(t)
+	return func(key K, timestampMs int64) (V, bool) {
+		last := min(t.Time().LastTolerated(timestampMs), never-1)
+		for version := 0; ; version++ {
+			*at = lookupTime{timestampMs: timestampMs, nextUpdateMs: never}
+			row, _, found := get(key)
+			if found || at.nextUpdateMs > last {
+				return row, found
+			}
+			timestampMs = at.nextUpdateMs
+			if version == maxLaterVersions {
+				timestampMs = last
+			}
+		}
+	}
 }
 
 // reader returns the function that gives the value of an entry in a view, if it differs from the latest.
@@ -14,8 +53,8 @@ func (c *tableCache) reader(v view) func(*entryHeader) (stored storedValue, diff
 		c.keepsStored = true
 		return c.forwardedValue
 	case rewound:
-		timestamp := lookupTime(c.task)
-		return func(e *entryHeader) (storedValue, bool) { return c.valueAt(e, *timestamp) }
+		at := lookupTimeOf(c.task)
+		return func(e *entryHeader) (storedValue, bool) { return c.valueAt(e, at) }
 	}
 	return func(*entryHeader) (storedValue, bool) { return storedValue{}, false }
 }
@@ -27,12 +66,15 @@ func (c *tableCache) forwardedValue(e *entryHeader) (stored storedValue, differs
 	return c.load(e), true
 }
 
-func (c *tableCache) valueAt(e *entryHeader, timestampMs int64) (stored storedValue, differs bool) {
-	after, rewinds := c.store.Rewinds(timestampMs, e.present)
+func (c *tableCache) valueAt(e *entryHeader, at *lookupTime) (stored storedValue, differs bool) {
+	after, rewinds := c.store.Rewinds(at.timestampMs, e.present)
 	if !rewinds || (e.present && e.timestamp <= after) {
 		return stored, false
 	}
-	local, replaced := c.store.Earlier(c.keyBytes(e), after)
+	local, until, replaced := c.store.Earlier(c.keyBytes(e), after)
+	if replaced {
+		at.nextUpdateMs = min(at.nextUpdateMs, until)
+	}
 	if local != nil {
 		var err error
 		stored.timestamp, stored.encoded, err = task.SplitTimestamped(local)

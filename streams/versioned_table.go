@@ -94,18 +94,3 @@ func deriveHistory[K, V, W any](h *tableHistory[K, V], f func(K, V) (W, bool)) *
 		}
 	}}
 }
-
-// lookupAsOf is lookupIn for the row as of each record's timestamp.
-func lookupAsOf[K, L, R any](t *task.Task, h *tableHistory[K, R], how JoinKind, emit func(Record[K, Pair[L, R]])) func(Record[K, L]) {
-	asOf := h.open(t)
-	var timeMs int64
-	get := func(key K) (R, int64, bool) {
-		value, found := asOf(key, timeMs)
-		return value, 0, found
-	}
-	join := lookupIn(t, get, how, func(r Record[K, L]) (K, bool) { return r.Key, !r.NullKey }, emit)
-	return func(r Record[K, L]) {
-		timeMs = r.Time.UnixMilli()
-		join(r)
-	}
-}

@@ -4,6 +4,7 @@ const (
 	eventTimeDir = "streams/internal/eventtime"
 	// The seeded scheduler finds these faults without a broker.
 	schedulerTests = "TestScheduler.*"
+	twoClocksTest  = "TestScheduler.*WithTwoClocks"
 	schedulerDir   = "streams/internal/backlogtest"
 )
 
@@ -233,11 +234,83 @@ var eventTimeFaults = []fault{
 	{
 		name:      "live_lookup_ignores_newer_rows",
 		invariant: eventTimeDir + " 4",
-		file:      eventTimeDir + "/order.go",
-		is:        "(t.liveness.live && hasRow) ||",
-		becomes:   "(t.liveness.live && hasRow && !PLANTED) ||",
+		file:      eventTimeDir + "/tolerance.go",
+		is:        "t.liveness.live && hasRow) ||",
+		becomes:   "t.liveness.live && hasRow && !PLANTED) ||",
 		test:      schedulerTests,
 		testDir:   schedulerDir,
+	},
+	{
+		name:      "live_lookup_gets_a_row_from_its_future",
+		invariant: eventTimeDir + " 7",
+		file:      eventTimeDir + "/tolerance.go",
+		is:        "(t.config.Lookups.LiveLatest &&",
+		becomes:   "((t.config.Lookups.LiveLatest || PLANTED) &&",
+		test:      twoClocksTest,
+		testDir:   schedulerDir,
+	},
+	{
+		name:      "first_later_row_not_found",
+		invariant: eventTimeDir + " 7",
+		file:      "streams/table_view.go",
+		is:        "if found || at.nextUpdateMs > last",
+		becomes:   "if found || PLANTED || at.nextUpdateMs > last",
+		test:      twoClocksTest,
+		testDir:   schedulerDir,
+	},
+	{
+		name:      "rows_within_the_tolerance_not_taken_first",
+		invariant: eventTimeDir + " 7",
+		file:      eventTimeDir + "/order.go",
+		is:        "if rows == nil {\n\t\t\trows = in.laterRows()",
+		becomes:   "if rows == nil && !PLANTED {\n\t\t\trows = in.laterRows()",
+		test:      twoClocksTest,
+		testDir:   schedulerDir,
+	},
+	{
+		name:      "overtaken_record_gets_a_later_row",
+		invariant: eventTimeDir + " 7",
+		file:      eventTimeDir + "/tolerance.go",
+		is:        "return t.config.KeepsEarlier &&",
+		becomes:   "return !PLANTED && t.config.KeepsEarlier &&",
+		test:      schedulerTests,
+		testDir:   schedulerDir,
+	},
+	{
+		name:      "live_row_beyond_the_tolerance_not_found",
+		invariant: eventTimeDir + " 7",
+		file:      eventTimeDir + "/tolerance.go",
+		is:        "if t.liveness.live && t.config.Lookups.ToleranceMs > 0",
+		becomes:   "if !PLANTED && t.liveness.live && t.config.Lookups.ToleranceMs > 0",
+		test:      schedulerTests,
+		testDir:   schedulerDir,
+	},
+	{
+		name:      "row_overtakes_a_direct_lookup",
+		invariant: eventTimeDir + " 7",
+		file:      eventTimeDir + "/tolerance.go",
+		is:        "if tied.decoded &&",
+		becomes:   "if !PLANTED && tied.decoded &&",
+		test:      "TestLookupBehindARepartitionTakes.*",
+		testDir:   "streams",
+	},
+	{
+		name:      "row_overtakes_a_merged_record",
+		invariant: eventTimeDir + " 7",
+		file:      "streams/internal/graph/leading.go",
+		is:        "if !m.Node.ignoresLaterRows()",
+		becomes:   "if !PLANTED && !m.Node.ignoresLaterRows()",
+		test:      "TestRowsStayInTimeOrder.*",
+		testDir:   "streams",
+	},
+	{
+		name:      "early_row_calls_a_punctuator",
+		invariant: eventTimeDir + " 7",
+		file:      eventTimeDir + "/task.go",
+		is:        "t.early = in.leads()",
+		becomes:   "t.early = !PLANTED && in.leads()",
+		test:      "TestRowsThatAreTakenEarly.*",
+		testDir:   "streams",
 	},
 	{
 		name:      "end_of_a_table_not_listed",

@@ -30,6 +30,7 @@ type cycleCase struct {
 	minute     func(m int) (records []client.ProducerRecord, results []string)
 	slow       string // see scenario
 	punctuates bool
+	tolerated  map[string]string // see scenario
 }
 
 func rekey(name string, s streams.Stream[string, string]) streams.Keyed[string, string] {
@@ -183,6 +184,7 @@ var cycleCases = map[string]cycleCase{
 			return []client.ProducerRecord{recordAt("right", "a", id("v", m), 60*m), recordAt("right", "b", id("w", m), 60*m),
 				recordAt("left", "a", "b", 60*m+1)}, []string{id("pair b v", m), id("pair a w", m)}
 		},
+		tolerated: map[string]string{"pair a": "pair a w0"},
 	},
 	"lookup in the left table of a foreign-key join": {
 		build: func(b *streams.Builder, left, right streams.Keyed[string, string]) {
@@ -213,7 +215,7 @@ func init() { addCases(cycleCases) }
 
 func addCases(cases map[string]cycleCase) {
 	for name, c := range cases {
-		scenarios[name] = scenario{topology: c.topology, stream: "left", slow: cmp.Or(c.slow, "left"), reach: 4 * time.Minute, punctuates: c.punctuates,
+		scenarios[name] = scenario{topology: c.topology, stream: "left", slow: cmp.Or(c.slow, "left"), reach: 4 * time.Minute, punctuates: c.punctuates, tolerated: c.tolerated,
 			input: func(*rand.Rand) ([]client.ProducerRecord, map[string]int, time.Time) {
 				return c.minutes(cycleMinutes / 2)
 			}}

@@ -99,10 +99,10 @@ func (r *liveRun) output() (records []*client.Record) {
 }
 
 // missedRows returns how many of 200 records have not found the row that was acknowledged before they were sent.
-func missedRows(t *testing.T, name, program string) int {
+func missedRows(t *testing.T, name, program, liveRow string) int {
 	const records = 200
 	c := liveTopologies()[name]
-	r := newLiveRun(t, instance{program: program, Scenario: name, Properties: client.Properties{}}, 3)
+	r := newLiveRun(t, instance{program: program, Scenario: name, Properties: client.Properties{"lookup.live.row": liveRow}}, 3)
 	r.start()
 	// The input is live once the tasks have processed what was there at their start.
 	for n := range 50 {
@@ -114,17 +114,19 @@ func missedRows(t *testing.T, name, program string) int {
 		r.send(c.event(n, time.Now()))
 	}
 	r.awaitCommit()
-	return len(slices.DeleteFunc(r.output()[50:], foundItsRow))
+	return len(slices.DeleteFunc(r.output()[50:], c.found(liveRow)))
 }
 
 func TestLiveLookupBehindARepartitionFindsEachAcknowledgedRow(t *testing.T) {
 	for name := range liveLookups(true) {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			if missed := missedRows(t, name+",rekeyed=true", ""); missed > 0 {
-				t.Errorf("%d records have missed their rows", missed)
-			}
-		})
+		for _, liveRow := range liveRows {
+			t.Run(name+","+liveRow, func(t *testing.T) {
+				t.Parallel()
+				if missed := missedRows(t, name+",rekeyed=true", "", liveRow); missed > 0 {
+					t.Errorf("%d records have missed their rows", missed)
+				}
+			})
+		}
 	}
 }
 
@@ -162,10 +164,11 @@ func TestLiveInputLosesNoResultOfARelease(t *testing.T) {
 	}
 	for name := range liveTopologies() {
 		t.Run(name, func(t *testing.T) {
-			missed := missedRows(t, name, os.Args[0])
-			t.Logf("the release has missed %d rows", missedRows(t, name, *earlier))
-			if missed > 0 {
-				t.Errorf("%d records have missed their rows", missed)
+			t.Logf("the release has missed %d rows", missedRows(t, name, *earlier, "latest"))
+			for _, liveRow := range liveRows {
+				if missed := missedRows(t, name, os.Args[0], liveRow); missed > 0 {
+					t.Errorf("%s: %d records have missed their rows", liveRow, missed)
+				}
 			}
 		})
 	}

@@ -90,7 +90,8 @@ func newVisits(random *rand.Rand, visits int, from, length time.Duration, userOf
 }
 
 // addLevels changes or deletes a user's level after every third visit. It leaves out the changes that a
-// visit could be on either side of, because of its disorder.
+// visit could be on either side of, because of its disorder. A user's first level is also beyond the tolerance of
+// the visit before it; TestEachCaseOfALookup in streamstest has a first row that is not.
 func (d *day) addLevels() {
 	visits := slices.SortedFunc(slices.Values(d.visits), func(a, b event) int { return a.at.Compare(b.at) })
 	levels := map[string]string{}
@@ -99,6 +100,9 @@ func (d *day) addLevels() {
 			d.lookups = append(d.lookups, "level "+v.id+" "+level)
 		}
 		changed := v.at.Add(disorder + time.Millisecond)
+		if levels[v.user] == "" {
+			changed = changed.Add(lookupTolerance)
+		}
 		next := slices.IndexFunc(visits[i+1:], func(other event) bool { return other.user == v.user })
 		if i%3 != 0 || (next >= 0 && !visits[i+1+next].at.After(changed)) {
 			continue

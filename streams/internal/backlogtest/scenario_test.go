@@ -28,6 +28,9 @@ type scenario struct {
 	spanning []string
 	// punctuates is true if a task with a source has a stream-time punctuator, so that a filter comes too late.
 	punctuates bool
+	// tolerated has the results of a backlog with a slow producer that differ from those of its timestamps alone,
+	// because a lookup behind a repartition finds a later row.
+	tolerated  map[string]string
 	partitions int32 // 0 for 3
 }
 
@@ -127,6 +130,12 @@ func (s scenario) newTrial(t *testing.T, random *rand.Rand, fault clock, live bo
 			run.input = inOrderOfSending(rowsFirst(records))
 		}
 		run.want = s.oneAtATime(t, run.input, run.counts)
+		for without, with := range s.tolerated {
+			if !live {
+				run.want[with] += run.want[without]
+				delete(run.want, without)
+			}
+		}
 	}
 	if len(run.want) == 0 {
 		t.Fatal("the trial expects no result")

@@ -163,11 +163,12 @@ func TestSchedulerFindsEachRowThatWasAcknowledgedBeforeItsRecord(t *testing.T) {
 	const records = 60
 	all := liveTopologies()
 	names := slices.Sorted(maps.Keys(all))
-	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seeds, 8*uint64(len(names))); seed++ {
+	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seeds, 16*uint64(len(names))); seed++ {
 		name := names[seed%uint64(len(names))]
-		t.Run(fmt.Sprintf("seed=%d,%s", seed, name), func(t *testing.T) {
+		liveRow := liveRows[int(seed)/len(names)%len(liveRows)]
+		t.Run(fmt.Sprintf("seed=%d,%s,%s", seed, name, liveRow), func(t *testing.T) {
 			c := all[name]
-			s := simulate(t, seed, c.topology(hooks{}), 3, begin, client.Properties{"max.task.idle.ms": "0"})
+			s := simulate(t, seed, c.topology(hooks{}), 3, begin, client.Properties{"max.task.idle.ms": "0", "lookup.live.row": liveRow})
 			check(t, s.Settle())
 			for n := range records {
 				check(t, s.Append(c.row(n, s.Now())))
@@ -176,7 +177,7 @@ func TestSchedulerFindsEachRowThatWasAcknowledgedBeforeItsRecord(t *testing.T) {
 				s.steps(s.random.IntN(80))
 			}
 			check(t, s.Settle())
-			if missed := slices.DeleteFunc(slices.Clone(s.out), foundItsRow); len(missed) > 0 || len(s.out) != records {
+			if missed := slices.DeleteFunc(slices.Clone(s.out), c.found(liveRow)); len(missed) > 0 || len(s.out) != records {
 				t.Errorf("%d of %d results lack their rows", len(missed), len(s.out))
 			}
 		})
@@ -220,19 +221,17 @@ func (s *simulation) steps(n int) {
 	}
 }
 
-// The records are in one partition. One that a later record of another partition overtakes is behind the watermark,
-// and finds what the table has by then.
 func TestSchedulerFindsARowThatIsDeletedWhileItsRecordIsRepartitioned(t *testing.T) {
 	const records = 40
 	c := liveLookup{rekeyed: true}
 	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seeds, 24); seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			s := simulate(t, seed, c.topology(hooks{}), 3, begin, nil)
+			s := simulate(t, seed, c.topology(hooks{}), 3, begin, client.Properties{"lookup.live.row": liveRows[seed%2]})
 			check(t, s.Settle())
 			for n := range records {
 				check(t, s.Append(c.row(n, s.Now())))
 				s.steps(s.random.IntN(30))
-				check(t, s.Append(inPartition(0, c.event(n, s.Now()))))
+				check(t, s.Append(c.event(n, s.Now())))
 				s.Advance(time.Millisecond)
 				s.steps(s.random.IntN(10))
 				deletion := c.row(n, s.Now())

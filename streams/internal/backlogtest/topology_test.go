@@ -14,7 +14,9 @@ const (
 	disorder   = 4 * time.Second
 	grace      = 5 * time.Second
 	sessionGap = 90 * time.Second
-	joinWindow = 30 * time.Second
+	// lookupTolerance is the default of lookup.tolerance.ms.
+	lookupTolerance = 5 * time.Second
+	joinWindow      = 30 * time.Second
 )
 
 var text = serde.String()

@@ -15,6 +15,8 @@
 //     In live input, a row that was sent before it is taken first, whatever its timestamp.
 //  5. A timestamp counts only if its record reaches an operator that depends on time.
 //  6. Idle time does not take a clock past the wall clock.
+//  7. A lookup behind a repartition gets the row of its record's time, or else its key's first later row within
+//     the tolerance, whether its input is live or a backlog.
 //
 // Files of Task:
 //
@@ -23,7 +25,8 @@
 //	order.go      the choice of the next record
 //	live.go       when records have arrived, and whether the input is live
 //	sending.go    the order in which a live record and a row were sent
-//	skew.go       the steady difference between the clocks of two inputs
+//	skew.go       an estimate of the steady difference between the clocks of two inputs
+//	tolerance.go  the rows that a lookup behind a repartition finds, and taking them ahead of it
 //	watermark.go  what is known about the writers of a repartition topic
 //	frontier.go   keeping clocks behind the watermark, and catching up
 //	clock.go      the event time of an operator

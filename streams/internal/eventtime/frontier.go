@@ -142,6 +142,7 @@ func (t *Task) Release() (arrived bool) {
 	for level, f := range t.frontiers {
 		t.frontiers[level].released = f.limit
 	}
+	t.countEarly()
 	return true
 }
 

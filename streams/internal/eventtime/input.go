@@ -47,6 +47,8 @@ type Input struct {
 
 	upstream *upstream // nil unless the topic is awaited
 	tables   []table
+	// tied is nil unless the input's rows may be taken ahead of their lookups; see MayLead.
+	tied []*Input
 	// tablesListed is the first offset that may have been written after the ends of the tables were listed.
 	tablesListed int64
 	arrivals     arrivals

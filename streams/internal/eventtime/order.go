@@ -23,6 +23,9 @@ func (t *Task) Next(untilMs int64) *Input {
 		}
 		rows := in.earlierRows()
 		if rows == nil {
+			rows = in.laterRows()
+		}
+		if rows == nil {
 			break
 		}
 		in = rows
@@ -72,8 +75,7 @@ func (t *Task) oldest(level int) *Input {
 		case in.passed():
 		case !in.decoded:
 			return in
-		case oldest == nil || in.headTime < oldest.headTime,
-			in.headTime == oldest.headTime && ((in.Table && !oldest.Table) || oldest.looksUp(in)):
+		case oldest == nil || in.comesBefore(oldest):
 			oldest = in
 		}
 	}
@@ -81,6 +83,11 @@ func (t *Task) oldest(level int) *Input {
 		return nil
 	}
 	return oldest
+}
+
+// comesBefore compares the decoded first records of two inputs by their timestamps, with tables first.
+func (in *Input) comesBefore(other *Input) bool {
+	return in.headTime < other.headTime || (in.headTime == other.headTime && ((in.Table && !other.Table) || other.looksUp(in)))
 }
 
 // admit returns the input to take a record from, if the oldest head is that of in. It returns nil if a
@@ -123,14 +130,4 @@ func (t *Task) blocked() bool {
 // it updates must then keep the row that it replaces, for the lookups that upstream tasks still send.
 func (t *Task) UpdatesAhead(in *Input, level int) bool {
 	return t.frontiers[level].limited() && in.headTime > t.watermark(level, in)
-}
-
-// HidesRows reports whether a lookup by a record must ignore updates, and if so, those after which time. Updates
-// up to the watermark count even for an older record, since they came first in live input too. Live input takes the
-// latest row if the key has one, and so ignores only a deletion.
-func (t *Task) HidesRows(level int, timestampMs int64, hasRow bool) (afterMs int64, hides bool) {
-	if (t.liveness.live && hasRow) || !t.frontiers[level].limited() {
-		return 0, false
-	}
-	return max(timestampMs, t.watermark(level, nil)), true
 }

@@ -130,7 +130,8 @@ func (t *Task) Entries(unfinished bool) map[string]int64 {
 			entries[ShortName(name)] = c.seen
 		}
 	}
-	if t.eventTime < t.streamTime {
+	// ProgressOf takes the stream time from the inputs, which also count the rows that were taken early.
+	if t.eventTime < t.streamTime || slices.ContainsFunc(t.inputs, func(in *Input) bool { return t.eventTime < in.time }) {
 		entries[timeEntry] = t.eventTime
 	}
 	if n := len(t.due.times); n > 0 {

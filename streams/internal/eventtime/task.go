@@ -17,6 +17,9 @@ type TaskConfig struct {
 	Levels int
 	// Versioned is true if the task has a versioned store.
 	Versioned bool
+	// KeepsEarlier is true if a table keeps its replaced rows for lookups behind a repartition.
+	KeepsEarlier bool
+	Lookups      Lookups
 	// IgnoreLag makes the task go on while an input has records that are not fetched yet.
 	IgnoreLag bool
 	// TestClock is true if the wall clock is that of a test. It then does not always limit idle time;
@@ -31,12 +34,15 @@ type Task struct {
 	config  TaskConfig
 	inputs  []*Input
 	awaited []*Input // those of the inputs that have an upstream
+	leading []*Input // those whose rows may be taken ahead of their lookups
 
 	streamTime int64 // the greatest timestamp processed; -1 before the first record
 	eventTime  int64 // the greatest of those that count (invariant 5)
 	// before is the stream time before the current record, and kept is set by KeepTime.
 	before int64
 	kept   bool
+	// early is true if the current record is taken ahead of older ones, and the stream time leaves it out.
+	early bool
 	// dropped is true while an input has a dropped timestamp that the stream time lacks.
 	dropped bool
 	// usesTime is true once a processor has shown that it depends on stream time.
@@ -81,8 +87,12 @@ func (t *Task) Awaits() bool { return len(t.awaited) > 0 }
 // Begin starts the processing of the first record of an input.
 func (t *Task) Begin(in *Input) {
 	t.before = t.streamTime
-	t.streamTime = max(t.streamTime, in.headTime)
 	t.kept = false
+	// A row that is taken early must not make a punctuator run before the records that it has overtaken.
+	t.early = in.leads() && t.inTimeOrder()
+	if !t.early {
+		t.streamTime = max(t.streamTime, in.headTime)
+	}
 }
 
 // KeepTime notes that the timestamp of the current record can outlast it: it has reached a store, a clock or
@@ -107,8 +117,11 @@ func (t *Task) End(in *Input, nowMs int64) (farAhead bool) {
 		in.eventTime = max(in.eventTime, in.headTime)
 		t.eventTime = max(t.eventTime, in.headTime)
 	}
-	if len(t.timers) > 0 && t.timersWait() && in.headTime > t.frontiers[0].limit {
+	if len(t.timers) > 0 && !t.early && t.timersWait() && in.headTime > t.frontiers[0].limit {
 		t.due.note(in.headTime)
+	}
+	if t.early {
+		t.countEarly()
 	}
 	if t.dropped {
 		t.countDropped()

@@ -90,6 +90,12 @@ func (t *Task) timersWait() bool {
 	return t.spread || len(t.due.times) > 0 || slices.ContainsFunc(t.awaited, unordered)
 }
 
+// inTimeOrder reports whether the next records of all repartition topics are in time order.
+func (t *Task) inTimeOrder() bool {
+	unordered := func(in *Input) bool { return in.upstream.immediate && in.NextOffset() < in.upstream.orderedFrom }
+	return !t.spread && !slices.ContainsFunc(t.awaited, unordered)
+}
+
 // nextCall returns the first due time at which a punctuator has a call before the goal of its level,
 // or math.MaxInt64.
 func (t *Task) nextCall() int64 {

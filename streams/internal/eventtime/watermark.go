@@ -142,7 +142,7 @@ func (t *Task) watermark(level int, next *Input) int64 {
 		}
 		u := in.upstream
 		u.reach(in.NextOffset())
-		if in.decoded && in.NextOffset() >= u.orderedFrom {
+		if in.decoded && in.NextOffset() >= u.orderedFrom && !in.mayHaveOvertaken() {
 			u.reached.time = max(u.reached.time, in.headTime)
 		}
 		reached := u.reached.time

@@ -63,7 +63,7 @@ func (t *Topology) downstream(first *Subtopology) (reached []*Subtopology) {
 
 // ForTasks returns the timing of the tasks of a sub-topology. The topics that match a pattern have that of its source.
 func (t *Timing) ForTasks(sub *Subtopology, matches Matches) task.Timing {
-	timing := task.Timing{Awaited: map[task.Topic]bool{}, Tables: sub.tables(matches), Nodes: t.links.nodeLevels(sub),
+	timing := task.Timing{Awaited: map[task.Topic]bool{}, Tables: sub.tables(matches), Leading: sub.leading(matches), Nodes: t.links.nodeLevels(sub),
 		Sources: map[task.Topic]int{}, Sinks: map[task.Topic]int{}, Writers: map[*task.StoreSpec]int{}, Readers: map[*task.StoreSpec]int{}}
 	merged, _ := t.merging(sub)
 	timing.Ordered = merged || len(sub.Sources) > 1 || len(sub.Patterns) > 0

@@ -58,7 +58,7 @@ func OpenEarlier(w Writer, undo *Undo) (*Earlier, error) {
 // Save notes that an update at a time replaces a value, which may be nil. If the key already has an
 // update that is not older, the two count as one.
 func (e *Earlier) Save(key []byte, time int64, replaced []byte) error {
-	if _, known, err := e.At(key, time-1); known || err != nil {
+	if _, _, known, err := e.At(key, time-1); known || err != nil {
 		return err
 	}
 	if e.undo != nil {
@@ -78,15 +78,16 @@ func (e *Earlier) Save(key []byte, time int64, replaced []byte) error {
 // After reports whether any saved update is after a time.
 func (e *Earlier) After(time int64) bool { return max(e.greatest[0], e.greatest[1]) > time }
 
-// At returns the value that a key had at a time, if a later update has replaced it.
-func (e *Earlier) At(key []byte, time int64) (value []byte, replaced bool, err error) {
+// At returns the value that a key had at a time, if a later update has replaced it, and the time of that update.
+func (e *Earlier) At(key []byte, time int64) (value []byte, until int64, replaced bool, err error) {
 	for _, generation := range []byte{1 - e.current, e.current} {
 		if e.greatest[generation] <= time {
 			continue
 		}
 		e.key = appendEarlierKey(e.key[:0], generation, key, uint64(time+1))
-		err = e.w.Scan(e.key, appendEarlierKey(nil, generation, key, math.MaxUint64), func(_, stored []byte) bool {
+		err = e.w.Scan(e.key, appendEarlierKey(nil, generation, key, math.MaxUint64), func(entryKey, stored []byte) bool {
 			replaced = true
+			until = int64(binary.BigEndian.Uint64(entryKey[len(entryKey)-8:]))
 			if len(stored) > 0 {
 				value = bytes.Clone(stored[1:])
 			}
@@ -96,7 +97,7 @@ func (e *Earlier) At(key []byte, time int64) (value []byte, replaced bool, err e
 			break
 		}
 	}
-	return value, replaced, err
+	return value, until, replaced, err
 }
 
 func appendEarlierKey(dst []byte, generation byte, key []byte, time uint64) []byte {

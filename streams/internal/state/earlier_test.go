@@ -48,7 +48,7 @@ func TestEarlierHasEachValueThatARecordCanStillNeed(t *testing.T) {
 
 			key = keys[random.IntN(len(keys))]
 			time := watermark + random.Int64N(now-watermark+1)
-			got, replaced, err := earlier.At([]byte(key), time)
+			got, _, replaced, err := earlier.At([]byte(key), time)
 			check(err)
 			if !replaced {
 				got = valueAt(key, math.MaxInt64)

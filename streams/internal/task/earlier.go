@@ -87,10 +87,11 @@ func (s *Store) Rewinds(timestampMs int64, hasRow bool) (afterMs int64, rewinds 
 	return afterMs, rewinds && s.earlier.After(afterMs)
 }
 
-// Earlier returns the local value that a key had at a time from Rewinds, if an update has replaced it since.
-func (s *Store) Earlier(key []byte, timeMs int64) (local []byte, replaced bool) {
-	local, replaced, err := s.earlier.At(key, timeMs)
-	return local, s.Check(err) && replaced
+// Earlier returns the local value that a key had at a time from Rewinds, if an update has replaced it since,
+// and the time of that update.
+func (s *Store) Earlier(key []byte, timeMs int64) (local []byte, untilMs int64, replaced bool) {
+	local, untilMs, replaced, err := s.earlier.At(key, timeMs)
+	return local, untilMs, s.Check(err) && replaced
 }
 
 // expireEarlier deletes the saved values that no record can need any more.

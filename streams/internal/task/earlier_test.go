@@ -19,7 +19,7 @@ func TestRestorerTakesAKeyForNewOnlyIfNothingWasCompacted(t *testing.T) {
 		}
 		key := []byte("k")
 		succeed(t, r.Apply(&client.Record{Key: key, Value: []byte("row"), Timestamp: time.UnixMilli(100)}))
-		value, hidden, err := r.earlier.At(key, 60)
+		value, _, hidden, err := r.earlier.At(key, 60)
 		if err != nil || value != nil || hidden == compacted {
 			t.Errorf("compacted: %v; the row is hidden: %v, by %q, %v", compacted, hidden, value, err)
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/streams/internal/eventtime"
 	"barnabas/streams/internal/state"
 )
 
@@ -111,6 +112,7 @@ type Config struct {
 	CommitInterval time.Duration
 	// IgnoreLag makes the task go on while an input has records that are not fetched yet.
 	IgnoreLag bool
+	Lookups   eventtime.Lookups
 	// TestClock is true if Now is the clock of a test; see eventtime.TaskConfig.
 	TestClock bool
 	Timing    Timing
