@@ -8,15 +8,21 @@ import (
 // loopProgress is how far the application's latest loop over one poll's records has come. A loop
 // that is left early, by a break or a panic, must not have its remaining records committed
 // automatically. The methods accept nil, which stands for a poll that needs no such record.
+//
+// A loop that breaks takes nothing back from earlier loops, since it may only have searched the
+// records. One that panics does: an earlier loop may only have counted them, and the failure of
+// this one is certain.
 type loopProgress struct {
 	unfinished atomic.Bool
+	completed  atomic.Bool  // some loop has run to its end
 	cursors    []loopCursor // in the order of Records.partitions
 }
 
 // loopCursor is the progress in one partition.
 type loopCursor struct {
-	first int64        // the position before the poll's records
-	next  atomic.Int64 // the first offset that the loop has not handled
+	first    int64        // the position before the poll's records
+	next     atomic.Int64 // the first offset that the loop has not handled
+	furthest atomic.Int64 // the greatest next of the earlier loops
 
 	// The fields below are guarded by Consumer.mu.
 	partition *partitionState    // nil once the application has moved the position
@@ -49,7 +55,9 @@ func (l *loopProgress) begin() {
 		return
 	}
 	for i := range l.cursors {
-		l.cursors[i].next.Store(l.cursors[i].first)
+		cursor := &l.cursors[i]
+		cursor.furthest.Store(max(cursor.furthest.Load(), cursor.next.Load()))
+		cursor.next.Store(cursor.first)
 	}
 	l.unfinished.Store(true)
 }
@@ -61,8 +69,21 @@ func (l *loopProgress) reach(index int, offset int64) {
 	}
 }
 
+// leave notes that the loop has ended with a break or a return.
+func (l *loopProgress) leave() {
+	if l == nil {
+		return
+	}
+	for i := range l.cursors {
+		cursor := &l.cursors[i]
+		cursor.next.Store(max(cursor.next.Load(), cursor.furthest.Load()))
+	}
+	l.unfinished.Store(!l.completed.Load())
+}
+
 func (l *loopProgress) finish() {
 	if l != nil {
+		l.completed.Store(true)
 		l.unfinished.Store(false)
 	}
 }

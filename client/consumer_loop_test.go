@@ -6,6 +6,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/testwait"
+	"barnabas/kafkatest"
 )
 
 // stopAt loops over records until the one at an offset, and calls last with it.
@@ -50,6 +51,23 @@ var loops = map[string]struct {
 		stopAt(p.records, -1, nil)
 		stopAt(p.records, 1, failProcessing)
 	}, 1},
+	"break in a second loop": {func(p polled) {
+		stopAt(p.records, -1, nil)
+		stopAt(p.records, 0, func() {})
+	}, 4},
+	"break in a second loop after a commit": {func(p polled) {
+		stopAt(p.records, -1, nil)
+		p.commit(2)
+		stopAt(p.records, 0, func() {})
+	}, 4},
+	"earlier break in a second loop": {func(p polled) {
+		stopAt(p.records, 2, func() {})
+		stopAt(p.records, 0, func() {})
+	}, 3},
+	"later break in a second loop": {func(p polled) {
+		stopAt(p.records, 0, func() {})
+		stopAt(p.records, 2, func() {})
+	}, 3},
 	"poll after break": {func(p polled) {
 		stopAt(p.records, 1, func() {})
 		_, err := p.TryPoll()
@@ -108,8 +126,8 @@ func TestLastCommitCoversOnlyWhatTheLoopHasHandled(t *testing.T) {
 	}
 }
 
-func TestLastCommitLeavesOutAPartitionThatTheLoopHasNotReached(t *testing.T) {
-	t.Parallel()
+// pollTwoPartitions returns a consumer of group g that has polled the records 1 to 3 of two partitions.
+func pollTwoPartitions(t *testing.T) (*kafkatest.Node, *client.Consumer, client.Records) {
 	node := startWithRecords(t)
 	writeTo(t, with(node), a1, "0", "1", "2", "3")
 	consumer := openConsumer(t, with(node, "group.id", "g"))
@@ -122,6 +140,23 @@ func TestLastCommitLeavesOutAPartitionThatTheLoopHasNotReached(t *testing.T) {
 		noFailure(t, err)
 		return records.Len() == 6
 	})
+	return node, consumer, records
+}
+
+func TestBreakInASecondLoopOverPartitionsLowersNoOffset(t *testing.T) {
+	t.Parallel()
+	node, consumer, records := pollTwoPartitions(t)
+	stopAt(records, -1, nil)
+	for range records.Partitions() {
+		break
+	}
+	noFailure(t, consumer.Close())
+	expectEqual(t, "the committed offsets", committed(t, node, "g"), map[string]int64{"a-0": 4, "a-1": 4})
+}
+
+func TestLastCommitLeavesOutAPartitionThatTheLoopHasNotReached(t *testing.T) {
+	t.Parallel()
+	node, consumer, records := pollTwoPartitions(t)
 	want := map[string]int64{"a-0": 1, "a-1": 1}
 	for r := range records.All() {
 		if r.Offset == 3 {

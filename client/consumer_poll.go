@@ -30,7 +30,7 @@ func (r Records) Len() int { return r.count }
 //
 // If the loop ends early, the automatic commit of Close and Unsubscribe leaves out the records
 // that it has not reached, and the one at which it panicked. The record at which it ends with
-// break or return counts as processed.
+// break or return counts as processed, and so does every record that an earlier loop has passed.
 func (r Records) All() iter.Seq[*Record] {
 	return func(yield func(*Record) bool) {
 		r.loop.begin()
@@ -40,6 +40,7 @@ func (r Records) All() iter.Seq[*Record] {
 				more := yield(record)
 				r.loop.reach(i, offset+1)
 				if !more {
+					r.loop.leave()
 					return
 				}
 			}
@@ -58,6 +59,7 @@ func (r Records) Partitions() iter.Seq2[TopicPartition, []*Record] {
 			more := len(p.records) == 0 || yield(p.partition, p.records)
 			r.loop.reach(i, allHandled)
 			if !more {
+				r.loop.leave()
 				return
 			}
 		}

@@ -30,6 +30,13 @@ var clientsFaults = []fault{
 		test:    "TestLastCommitCoversOnlyWhatTheLoopHasHandled",
 	},
 	{
+		name:    "second_loop_lowers_the_commit",
+		file:    "client/consumer_loop.go",
+		is:      "cursor.next.Store(max(cursor.next.Load(), cursor.furthest.Load()))",
+		becomes: "if !PLANTED { cursor.next.Store(max(cursor.next.Load(), cursor.furthest.Load())) }",
+		test:    "TestLastCommitCoversOnlyWhatTheLoopHasHandled",
+	},
+	{
 		name:    "records_of_an_abandoned_read_skipped",
 		file:    "internal/services/restproxy/apiv2/records.go",
 		is:      "return nil, errors.Join(gone, g.rewind(g.first))",
