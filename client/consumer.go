@@ -18,13 +18,13 @@ import (
 )
 
 // Consumer reads records (KafkaConsumer), as a member of a group or from partitions that
-// are assigned to it. Poll, TryPoll, Subscribe, Assign and Unsubscribe belong to one
-// goroutine. All other methods may be called from any goroutine and, except for Close,
-// from listeners.
+// are assigned to it. Consume, ConsumeBatches, Poll, TryPoll, Subscribe, Assign and
+// Unsubscribe belong to one goroutine. All other methods may be called from any goroutine
+// and, except for Close, from listeners.
 //
 // Listeners, assignors and the callbacks of CommitAsync run only while the application
-// is inside Poll, TryPoll, CommitSync, Unsubscribe or Close. Assignment does not change
-// between two polls.
+// is inside Poll, TryPoll, CommitSync, Unsubscribe or Close, or in Consume and
+// ConsumeBatches between two calls of the handler. Assignment does not change between two polls.
 type Consumer struct {
 	consumerConfig
 	engine *kgo.Client // provides connections; it is in no group and consumes nothing
@@ -36,8 +36,8 @@ type Consumer struct {
 	stopRequests context.CancelFunc
 	tasks        sync.WaitGroup // every goroutine of the consumer
 
-	polls   sync.Mutex // held by Poll, Subscribe, Assign, Unsubscribe and Close
-	polling atomic.Bool
+	polls   sync.Mutex  // held by Poll, Subscribe, Assign, Unsubscribe and Close
+	polling atomic.Bool // set during Poll, and during the whole of Consume
 
 	opening sync.Mutex // held while Engine opens a link
 
@@ -64,6 +64,7 @@ type Consumer struct {
 	nextAutoCommit time.Time
 	autoCommitting bool
 	loop           *loopProgress // of the last poll's records; may be nil
+	handling       bool          // Consume has records, so partitions are committed before they are given up
 
 	pending   []error  // for the next Poll
 	callbacks []func() // of CommitAsync, due to run
@@ -246,10 +247,25 @@ func (c *Consumer) Unsubscribe() error {
 const closeLimit = 30 * time.Second
 
 // Close commits if enable.auto.commit is on, revokes the partitions, leaves the group and
-// releases all resources, in 30 seconds at most. The commit covers what Poll has returned,
-// except what a loop over Records.All has left. A Poll that is waiting returns ErrClosed. A
-// static member (group.instance.id) stays in its group. Later calls do nothing. A listener
-// must not call Close.
+// releases all resources, in 30 seconds at most. A Poll or Consume returns ErrClosed. A static
+// member (group.instance.id) stays in its group. Later calls do nothing. A listener must not
+// call Close.
+//
+// During and after Consume and ConsumeBatches, the commit covers the records that the handler has
+// finished. During them, it is made even with enable.auto.commit=false.
+//
+// After Poll, Close cannot know whether processing has succeeded. It commits every record that
+// Poll has returned, also if no loop has read them or a loop has only collected them, unless the
+// latest loop over the last poll's Records.All or Records.Partitions has not run to its end:
+//
+//   - If that loop has panicked or is still running, Close commits the records before the current
+//     one. With Partitions, it commits the partitions before the current one.
+//   - After a break or a return, Close also commits the current record or partition, even if it has
+//     failed, and whatever an earlier loop has passed.
+//   - In both cases, an offset that was committed since the poll stays as it is, unless the break
+//     follows a loop that ran to its end.
+//
+// After a Seek, Close commits the offset that was sought.
 func (c *Consumer) Close() error { return c.CloseContext(context.Background()) }
 
 // CloseContext is Close that stops committing and leaving when the context ends (close

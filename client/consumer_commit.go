@@ -31,8 +31,9 @@ type offsetCommit struct {
 }
 
 // CommitSync commits offsets and waits for the result (commitSync). Nil commits the
-// position of every assigned partition, which covers all that Poll has returned. An
-// offset is the next one to read: that of the last processed record plus one.
+// position of every assigned partition, which covers all that Poll has returned, or all that
+// the handler of Consume has finished. An offset is the next one to read: that of the last
+// processed record plus one.
 //
 // It retries for default.api.timeout.ms. ErrCommitFailed means that the consumer is no
 // longer a member of the group. ErrRebalanceInProgress means that it must poll first.
@@ -153,7 +154,7 @@ func (c *Consumer) positionsLocked() Offsets {
 	offsets := Offsets{}
 	for tp, p := range c.partitions {
 		if t := c.metadata.topics[tp.Topic]; p.position >= 0 && !p.inherited && (t == nil || !errors.Is(t.err, ErrUnknownTopic)) {
-			offsets[tp] = OffsetAndMetadata{Offset: p.position, LeaderEpoch: epochOf(p.epoch)}
+			offsets[tp] = p.committablePosition()
 		}
 	}
 	return offsets
@@ -330,14 +331,15 @@ func (c *Consumer) autoCommitIfDueLocked() {
 	})
 }
 
-// commitBeforeRelease waits for the commits in flight and, with enable.auto.commit,
+// commitBeforeRelease waits for the commits in flight and, with enable.auto.commit or a handler,
 // commits what is processed. It runs before partitions are given up.
 func (c *Consumer) commitBeforeRelease(ctx context.Context) error {
 	c.awaitCommits(ctx)
-	if c.autoCommit == 0 {
+	c.mu.Lock()
+	if c.autoCommit == 0 && !c.handling {
+		c.mu.Unlock()
 		return nil
 	}
-	c.mu.Lock()
 	commit, err := c.queueCommitLocked(c.handledOffsetsLocked())
 	c.mu.Unlock()
 	if commit == nil {

@@ -49,6 +49,7 @@ type partitionState struct {
 	committed *OffsetAndMetadata // the last that the consumer has read or written, for Engine; may be nil
 
 	buffer *fetchedRecords // nil if nothing waits for a Poll
+	cursor *handlerCursor  // nil unless the handler of Consume has records of the partition
 
 	err      error // for the next Poll; the partition rests until then
 	failures int   // consecutive
@@ -123,7 +124,8 @@ func (c *Consumer) removePartitionsLocked(partitions []TopicPartition) {
 	for _, tp := range partitions {
 		if p := c.partitions[tp]; p != nil {
 			c.invalidateLocked(p)
-			c.noteUnreadLocked(tp, p.position)
+			c.noteUnreadLocked(tp, p.committablePosition().Offset)
+			p.dropCursor()
 			delete(c.partitions, tp)
 		}
 	}

@@ -12,7 +12,7 @@ type Records struct {
 	partitions []polledPartition
 	count      int
 	ofEngine   bool          // the client of Engine has read them, and has called the hooks
-	loop       *loopProgress // nil without enable.auto.commit
+	loop       *loopProgress // nil without enable.auto.commit, and for a handler
 }
 
 // polledPartition holds the records of one partition and the position after them.
@@ -83,9 +83,10 @@ func (r Records) NextOffsets() Offsets {
 // result then has no records, and NextOffsets has the new positions.
 func ReportProgress() Option { return func(s *settings) { s.ReportProgress = true } }
 
-// Poll waits for records and returns them (poll). It returns at least one record unless
-// there is an error or the consumer has the option ReportProgress. If the context ends
-// first, Poll returns the context's error and the consumer remains usable (wakeup).
+// Poll waits for records and returns them (poll). Consume is the simpler way to process each
+// record at least once. Poll returns at least one record unless there is an error or the
+// consumer has the option ReportProgress. If the context ends first, Poll returns the context's
+// error and the consumer remains usable (wakeup).
 //
 // Calling Poll declares that the records of the previous poll are processed: with
 // enable.auto.commit they are committed from then on, every auto.commit.interval.ms,
@@ -106,6 +107,12 @@ func (c *Consumer) Poll(ctx context.Context) (records Records, err error) {
 		return Records{}, err
 	}
 	defer c.exitPoll()
+	records, err = c.awaitRecordsLocked(ctx)
+	return c.watchLoopLocked(records), err
+}
+
+// awaitRecordsLocked serves the consumer until there are records or an error.
+func (c *Consumer) awaitRecordsLocked(ctx context.Context) (Records, error) {
 	for {
 		if err := c.serveLocked(); err != nil {
 			return Records{}, err
@@ -114,7 +121,7 @@ func (c *Consumer) Poll(ctx context.Context) (records Records, err error) {
 			return Records{}, endOf(ctx)
 		}
 		if r := c.takeAnyRecordsLocked(); r.count > 0 || c.reportProgress && len(r.partitions) > 0 {
-			return c.watchLoopLocked(r), nil
+			return r, nil
 		}
 		if len(c.callbacks) == 0 && !c.failed { // both may have changed since serveLocked looked
 			c.waitLocked(ctx, c.closing.Done(), c.link.pollDeadline(c.autoCommitDeadlineLocked()))
@@ -138,11 +145,22 @@ func (c *Consumer) TryPoll() (records Records, err error) {
 	return c.watchLoopLocked(c.takeAnyRecordsLocked()), nil
 }
 
-// enterPoll takes polls and mu, which exitPoll releases.
+// enterPoll sets polling and takes polls and mu, until exitPoll.
 func (c *Consumer) enterPoll(ctx context.Context) error {
 	if !c.polling.CompareAndSwap(false, true) {
-		return illegal("Poll: another goroutine is inside Poll")
+		return illegal("Poll: another goroutine is inside Poll, or Consume has not returned")
 	}
+	c.lockPoll(ctx)
+	return nil
+}
+
+func (c *Consumer) exitPoll() {
+	c.unlockPoll()
+	c.polling.Store(false)
+}
+
+// lockPoll takes polls and mu, which unlockPoll releases. The caller has set polling.
+func (c *Consumer) lockPoll(ctx context.Context) {
 	c.polls.Lock()
 	c.mu.Lock()
 	if c.member != nil {
@@ -151,17 +169,15 @@ func (c *Consumer) enterPoll(ctx context.Context) error {
 	if ctx.Err() == nil && c.closing.Err() == nil {
 		c.loop = nil // the records of the previous poll are processed
 	}
-	return nil
 }
 
-func (c *Consumer) exitPoll() {
+func (c *Consumer) unlockPoll() {
 	c.link.syncLocked()
 	if m := c.member; m != nil {
 		m.inPoll, m.lastPoll = false, time.Now()
 	}
 	c.mu.Unlock()
 	c.polls.Unlock()
-	c.polling.Store(false)
 }
 
 // unlocked runs application code without mu. The lock is taken again even after a panic,
@@ -216,9 +232,15 @@ func (c *Consumer) serveLocked() error {
 	return c.takePendingLocked()
 }
 
+// withholdsRecordsLocked reports whether the member has lost its partitions or is about to give some up.
+func (c *Consumer) withholdsRecordsLocked() bool {
+	m := c.member
+	return m != nil && (m.lost || m.committing)
+}
+
 // takeRecordsLocked removes up to max.poll.records from the buffers and moves the positions.
 func (c *Consumer) takeRecordsLocked() (r Records) {
-	if m := c.member; m != nil && (m.lost || m.committing) {
+	if c.withholdsRecordsLocked() {
 		return r
 	}
 	if c.link.lagsLocked(c.ready) {

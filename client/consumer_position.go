@@ -122,6 +122,7 @@ func (c *Consumer) SeekTo(partition TopicPartition, offset OffsetAndMetadata) er
 func (c *Consumer) seekLocked(p *partitionState, to OffsetAndMetadata) {
 	c.link.reclaimLocked(p)
 	c.loop.soughtLocked(p)
+	p.dropCursor()
 	p.begun = to.Offset
 	epoch := epochOrUnknown(to.LeaderEpoch)
 	if p.buffer == nil || p.position != to.Offset || epoch >= 0 && epoch != p.epoch {
@@ -157,6 +158,7 @@ func (c *Consumer) seekToTimestamp(ctx context.Context, call string, timestamp i
 	for _, p := range states {
 		c.link.reclaimLocked(p)
 		c.loop.soughtLocked(p)
+		p.dropCursor()
 		c.resetLocked(p, timestamp)
 		p.active, p.begun = true, -1
 		delete(c.unread, p.TopicPartition)

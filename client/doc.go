@@ -22,16 +22,16 @@
 //	...
 //	defer consumer.Close()
 //	err = consumer.Subscribe([]string{"orders"}, client.RebalanceListener{})
-//	for {
-//		records, err := consumer.Poll(ctx)
+//	...
+//	err = consumer.Consume(ctx, func(ctx context.Context, record *client.Record) error {
 //		...
-//		for record := range records.All() {
-//			...
-//		}
-//	}
+//	})
 //
-// Calling Poll again declares that the previous records are processed, so that they may
-// be committed. Rebalances and their listeners run inside Poll, and a member that does
+// Consume and ConsumeBatches commit only the records for which the handler has returned nil.
+//
+// A program can also call Poll itself. Calling Poll again declares that the previous records are
+// processed, so that they may be committed, and Close commits the last ones.
+// Rebalances and their listeners run inside Poll, and a member that does
 // not poll for max.poll.interval.ms leaves its group. The context ends a Poll; TryPoll
 // never waits. Both group protocols are supported (group.protocol), and Assign reads
 // without a group. A partition without a leader never blocks other partitions.
@@ -44,13 +44,14 @@
 // # Transactions
 //
 //	err = producer.InitTransactions(ctx)
+//	...
 //	err = producer.InTransaction(ctx, func() error {
 //		producer.Send(ctx, result, nil)
 //		return producer.SendOffsetsToTransaction(ctx, records.NextOffsets(), consumer.GroupMetadata())
 //	})
 //	switch {
 //	case client.IsFatal(err):     // fenced, or the outcome is unknown: close the producer
-//	case err != nil:              // aborted: call consumer.Rewind and retry
+//	case err != nil:              // aborted: if the cause can pass, pause, call consumer.Rewind and retry
 //	}
 //
 // # Managing
@@ -138,6 +139,8 @@
 //	consumer_engine_relay.go the connections of that client
 //	consumer_poll.go         Poll, TryPoll and Records
 //	consumer_loop.go         how far a loop over Records has come, for automatic commits
+//	consumer_handler.go      Consume and ConsumeBatches
+//	consumer_handler_cursor.go  how far their handler has come, for all commits
 //	consumer_partition.go    the state of a partition; which request is due next
 //	consumer_metadata.go     leaders and topic ids
 //	consumer_fetch_limit.go  the memory limit of a decoded response
