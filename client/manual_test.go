@@ -80,7 +80,7 @@ func TestManualProduceAndConsume(t *testing.T) {
 	}())
 
 	var got string
-	err := consumeOrders(ctx, address, func(r *client.Record) error {
+	err := consumeOrders(ctx, address, func(_ context.Context, r *client.Record) error {
 		got = string(r.Key) + ":" + string(r.Value)
 		stop()
 		return nil
@@ -90,7 +90,7 @@ func TestManualProduceAndConsume(t *testing.T) {
 	}
 }
 
-func consumeOrders(ctx context.Context, address string, process func(*client.Record) error) error {
+func consumeOrders(ctx context.Context, address string, process func(context.Context, *client.Record) error) error {
 	consumer, err := client.NewConsumer(client.Properties{
 		"bootstrap.servers": address, "group.id": "billing", "auto.offset.reset": "earliest",
 	})
@@ -101,18 +101,27 @@ func consumeOrders(ctx context.Context, address string, process func(*client.Rec
 	if err := consumer.Subscribe([]string{"orders"}, client.RebalanceListener{}); err != nil {
 		return err
 	}
-	for {
-		records, err := consumer.Poll(ctx)
-		if err != nil {
-			return err
-		}
-		for r := range records.All() {
-			if err := process(r); err != nil {
-				// Without the Seek, Close would commit this record.
-				partition := client.TopicPartition{Topic: r.Topic, Partition: r.Partition}
-				return errors.Join(err, consumer.Seek(partition, r.Offset))
-			}
-		}
+	return consumer.Consume(ctx, func(ctx context.Context, r *client.Record) error {
+		return process(ctx, r) // the record is committed only if this returns nil
+	})
+}
+
+func TestManualBatchThatFailsIsReadAgain(t *testing.T) {
+	t.Parallel()
+	node := startWithRecords(t)
+	insertOrders := func(ctx context.Context, insertAll func(context.Context, []*client.Record) error) error {
+		consumer := readerOfA(t, node)
+		defer consumer.Close()
+		return consumer.ConsumeBatches(ctx, func(ctx context.Context, records client.Records) error {
+			return insertAll(ctx, slices.Collect(records.All()))
+		})
+	}
+	for range 2 {
+		failsWith(t, insertOrders(testwait.Context(t), func(_ context.Context, rows []*client.Record) error {
+			expectEqual(t, "the rows", len(rows), 4)
+			return errDatabaseDown
+		}), errDatabaseDown)
+		expectEqual(t, "the committed offset", committed(t, node, t.Name())["a-0"], int64(0))
 	}
 }
 
@@ -127,7 +136,7 @@ func TestManualConsumerResumesAtTheRecordThatFailed(t *testing.T) {
 			fill(ctx, client.Properties{"bootstrap.servers": address}, "orders", "apples", "pears", "plums")
 			func() {
 				defer func() { _ = recover() }()
-				err := consumeOrders(ctx, address, func(r *client.Record) error {
+				err := consumeOrders(ctx, address, func(_ context.Context, r *client.Record) error {
 					if string(r.Value) == "pears" {
 						return fail()
 					}
@@ -136,7 +145,7 @@ func TestManualConsumerResumesAtTheRecordThatFailed(t *testing.T) {
 				failsWith(t, err, errRefused)
 			}()
 			var first string
-			failsWith(t, consumeOrders(ctx, address, func(r *client.Record) error {
+			failsWith(t, consumeOrders(ctx, address, func(_ context.Context, r *client.Record) error {
 				first = string(r.Value)
 				return errRefused
 			}), errRefused)
