@@ -186,16 +186,12 @@ func ExampleProducer_InTransaction() {
 			}
 			return producer.SendOffsetsToTransaction(ctx, orders.NextOffsets(), consumer.GroupMetadata())
 		})
-		switch {
-		case client.IsFatal(err): // another process has taken over, for example
+		if err != nil {
+			// The next run begins after the last committed transaction. The manual's page
+			// on transactions shows which errors are worth a retry.
 			log.Fatal(err)
-		case err != nil: // aborted: the same records come again
-			if err := consumer.Rewind(ctx); err != nil {
-				log.Fatal(err)
-			}
-		default:
-			billed += orders.Len()
 		}
+		billed += orders.Len()
 	}
 	fmt.Println(strings.Join(read(ctx, properties, "bills", 3), ", "))
 	// Output: bill for apples, bill for pears, bill for plums

@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
 	"barnabas/internal/base/testwait"
@@ -223,60 +225,125 @@ func TestManualAssignor(t *testing.T) {
 	}
 }
 
-// The first transaction has a record that cannot be sent, so it aborts and is repeated.
-func TestManualTransactions(t *testing.T) {
-	t.Parallel()
-	properties := client.Properties{"bootstrap.servers": kafkatest.Start(t, kafkatest.Topic("orders", 1), kafkatest.Topic("bills", 1)).Addr()}
-	ctx, stop := context.WithCancel(testwait.Context(t))
-	defer stop()
-	fill(ctx, properties, "orders", "apples", "pears")
-	consumer, err := client.NewConsumer(and(properties, "group.id", "billing", "auto.offset.reset", "earliest",
-		"enable.auto.commit", "false", "isolation.level", "read_committed"))
-	succeed(t, err)
-	defer consumer.Close()
-	succeed(t, consumer.Subscribe([]string{"orders"}, client.RebalanceListener{}))
-	producer, err := client.NewProducer(and(properties, "transactional.id", "billing-1"))
-	succeed(t, err)
-	defer producer.Close()
-	calls := 0
-	process := func(r *client.Record) client.ProducerRecord {
-		calls++
-		if calls == 2 {
-			return client.ProducerRecord{Topic: "bills", Value: make([]byte, 2<<20)}
-		}
-		return client.ProducerRecord{Topic: "bills", Value: r.Value}
+// fakeTime stands in for package time in a snippet, so that a pause takes no time.
+type fakeTime struct {
+	Second time.Duration
+	paused time.Duration
+}
+
+func (f *fakeTime) Sleep(d time.Duration) { f.paused += d }
+
+// billing is the surroundings of the snippet of transactions.md, with two orders to read.
+type billing struct {
+	tap     *tap
+	process func(*client.Record) client.ProducerRecord
+	log     testwait.Log
+	time    fakeTime
+}
+
+func newBilling(t *testing.T) *billing {
+	node := kafkatest.Start(t, kafkatest.Topic("orders", 1), kafkatest.Topic("bills", 1))
+	fill(testwait.Context(t), with(node), "orders", "apples", "pears")
+	return &billing{
+		tap: newTap(t, node),
+		process: func(r *client.Record) client.ProducerRecord {
+			return client.ProducerRecord{Topic: "bills", Value: r.Value}
+		},
+		time: fakeTime{Second: time.Second},
 	}
-	loop := func() error {
-		if err := producer.InitTransactions(ctx); err != nil {
+}
+
+func (b *billing) run(ctx context.Context) error {
+	consumer := b.tap.consumer("group.id", "billing", "enable.auto.commit", "false", "isolation.level", "read_committed")
+	defer consumer.Close()
+	if err := consumer.Subscribe([]string{"orders"}, client.RebalanceListener{}); err != nil {
+		return err
+	}
+	producer := b.tap.producer("transactional.id", "billing-1")
+	defer producer.Close()
+	process := b.process
+	log := log.New(&b.log, "", 0)
+	time := &b.time
+	if err := producer.InitTransactions(ctx); err != nil {
+		return err
+	}
+	failures := 0
+	for {
+		records, err := consumer.Poll(ctx)
+		if err != nil {
 			return err
 		}
-		for {
-			records, err := consumer.Poll(ctx)
-			if err != nil {
-				return err
+		err = producer.InTransaction(ctx, func() error {
+			for record := range records.All() {
+				producer.Send(ctx, process(record), nil)
 			}
-			err = producer.InTransaction(ctx, func() error {
-				for record := range records.All() {
-					producer.Send(ctx, process(record), nil)
-				}
-				return producer.SendOffsetsToTransaction(ctx, records.NextOffsets(), consumer.GroupMetadata())
-			})
-			if client.IsFatal(err) {
-				return err
-			}
-			if err != nil { // aborted: read the same records again
-				if err := consumer.Rewind(ctx); err != nil {
-					return err
-				}
-			}
+			return producer.SendOffsetsToTransaction(ctx, records.NextOffsets(), consumer.GroupMetadata())
+		})
+		if err == nil {
+			failures = 0
+			continue
+		}
+		failures++
+		curable := client.IsRetriable(err) || errors.Is(err, client.ErrTransactionAbortable) || errors.Is(err, client.ErrCommitFailed)
+		if client.IsFatal(err) || !curable || failures == 10 {
+			return err
+		}
+		log.Print("the transaction was aborted, and is repeated: ", err)
+		time.Sleep(time.Second)
+		if err := consumer.Rewind(ctx); err != nil { // read the same records again
+			return err
 		}
 	}
-	ended := make(chan error)
-	go func() { ended <- loop() }()
-	got := read(ctx, properties, "bills", 2)
+}
+
+// rejectingOffsets is a coordinator that rejects the offsets of a transaction.
+func rejectingOffsets(code *kerr.Error) tapHandler {
+	return responding(func(r *kmsg.TxnOffsetCommitResponse) {
+		r.Topics = []kmsg.TxnOffsetCommitResponseTopic{{Topic: "orders", Partitions: []kmsg.TxnOffsetCommitResponseTopicPartition{{ErrorCode: code.Code}}}}
+	})
+}
+
+func TestManualTransactionIsRepeatedAfterAPause(t *testing.T) {
+	t.Parallel()
+	b := newBilling(t)
+	b.tap.once(kmsg.TxnOffsetCommit, rejectingOffsets(kerr.IllegalGeneration))
+	ctx, stop := context.WithCancel(testwait.Context(t))
+	defer stop()
+	ended := make(chan error, 1)
+	go func() { ended <- b.run(ctx) }()
+	testwait.Equal(t, "the committed offset", 2, func() int64 { return committed(t, b.tap.node, "billing")["orders-0"] })
 	stop()
-	if err := <-ended; !slices.Equal(got, []string{"apples", "pears"}) || calls < 3 {
-		t.Errorf("read %q after %d calls; the loop ended with %v", got, calls, err)
+	failsWith(t, testwait.Receive(t, "the loop ends", ended), context.Canceled)
+	expectEqual(t, "the bills", read(testwait.Context(t), with(b.tap.node), "bills", 2), []string{"apples", "pears"})
+	expectEqual(t, "the pauses", b.time.paused, time.Second)
+	b.log.Await(t, "ILLEGAL_GENERATION")
+}
+
+func TestManualTransactionsEndAtAnErrorThatLasts(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		fault   func(*billing)
+		want    error
+		retries int
+	}{
+		"result too large": {func(b *billing) {
+			b.process = func(*client.Record) client.ProducerRecord {
+				return client.ProducerRecord{Topic: "bills", Value: make([]byte, 2<<20)}
+			}
+		}, client.ErrRecordTooLarge, 0},
+		"group denied":   {func(b *billing) { b.tap.handle(kmsg.TxnOffsetCommit, rejectingOffsets(kerr.GroupAuthorizationFailed)) }, client.ErrGroupAuthorization, 0},
+		"fenced":         {func(b *billing) { b.tap.handle(kmsg.TxnOffsetCommit, rejectingOffsets(kerr.ProducerFenced)) }, client.ErrProducerFenced, 0},
+		"always aborted": {func(b *billing) { b.tap.handle(kmsg.TxnOffsetCommit, rejectingOffsets(kerr.TransactionAbortable)) }, client.ErrTransactionAbortable, 9},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := newBilling(t)
+			test.fault(b)
+			failsWith(t, b.run(testwait.Context(t)), test.want)
+			expectEqual(t, "the lines of the log", strings.Count(b.log.String(), "is repeated"), test.retries)
+			expectEqual(t, "the pauses", b.time.paused, time.Duration(test.retries)*time.Second)
+			expectEqual(t, "the committed offsets", committed(t, b.tap.node, "billing"), map[string]int64{})
+		})
 	}
 }
 
