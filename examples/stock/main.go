@@ -55,7 +55,7 @@ func run(ctx context.Context, listener net.Listener, properties client.Propertie
 	properties["processing.guarantee"] = "exactly_once_v2"
 	properties["application.server"] = listener.Addr().String()
 	b, store := topology()
-	app, err := streams.New(b, properties, streams.OnError(func(*streams.RecordError) streams.Action { return streams.Skip }))
+	app, err := streams.New(b, properties, streams.OnError(skipUndecodable))
 	if err != nil {
 		return errors.Join(err, listener.Close())
 	}
@@ -74,4 +74,13 @@ func run(ctx context.Context, listener net.Listener, properties client.Propertie
 		err = errors.Join(err, serveErr)
 	}
 	return err
+}
+
+// skipUndecodable logs and skips a record that is not a number, which no retry would change. Any
+// other error stops the service, so that a step that fails during an outage loses no record.
+func skipUndecodable(e *streams.RecordError) streams.Action {
+	if e.Stage == streams.Decoding {
+		return streams.Skip
+	}
+	return streams.Fail
 }

@@ -15,6 +15,7 @@ import (
 	"barnabas/client"
 	"barnabas/internal/base/testwait"
 	"barnabas/kafkatest"
+	"barnabas/serde"
 	"barnabas/streams"
 	"barnabas/streams/streamstest"
 )
@@ -31,6 +32,35 @@ func TestHandlerServesTheTable(t *testing.T) {
 		if got := fmt.Sprint(response.Code, " ", response.Body); got != want {
 			t.Errorf("%s: got %q, want %q", path, got, want)
 		}
+	}
+}
+
+func TestOutageOfADependencySkipsNoRecord(t *testing.T) {
+	errDown := errors.New("the database is down")
+	b := new(streams.Builder)
+	streams.MapValues(streams.From(b, changes).Stream, func(streams.Record[string, int64]) (int64, error) {
+		return 0, errDown
+	}).To(streams.NewTopic("checked", serde.String(), serde.Int64()))
+	d := streamstest.New(t, b, nil, streams.OnError(skipUndecodable))
+	if err := d.SendRaw(client.ProducerRecord{Topic: changes.Name, Key: []byte("tea"), Value: []byte("3")}); !errors.Is(err, errDown) {
+		t.Errorf("got %v, want %v", err, errDown)
+	}
+}
+
+func TestMalformedChangesAreSkipped(t *testing.T) {
+	b, store := topology()
+	d := streamstest.New(t, b, nil, streams.OnError(skipUndecodable))
+	tea := []byte("tea")
+	for _, r := range []client.ProducerRecord{
+		{Key: tea, Value: []byte("3")}, {Key: tea, Value: []byte("many")}, {Key: tea, Value: []byte{}}, {Key: tea}, {Value: []byte("5")}, {Key: tea, Value: []byte("4")},
+	} {
+		r.Topic = changes.Name
+		if err := d.SendRaw(r); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if count, _, err := streams.Query(d, store).Get("tea"); count != 7 || err != nil {
+		t.Errorf("the stock is %d (%v), want 7", count, err)
 	}
 }
 

@@ -18,8 +18,16 @@ import (
 	"barnabas/streams"
 )
 
-// SkipBadRecords logs and skips a record that fails, which would otherwise stop every restart too.
-var SkipBadRecords = streams.OnError(func(*streams.RecordError) streams.Action { return streams.Skip })
+// SkipBadRecords logs and skips a record that cannot be decoded or whose result cannot be produced,
+// which would otherwise stop every restart too. The examples' own results can always be encoded, so
+// only one that is too large fails there. An error of a step stops the application, because it may
+// come from an outage, during which every record would be skipped.
+var SkipBadRecords = streams.OnError(func(e *streams.RecordError) streams.Action {
+	if e.Stage == streams.Decoding || e.Stage == streams.Producing {
+		return streams.Skip
+	}
+	return streams.Fail
+})
 
 // Main parses the command line and runs a topology exactly-once until SIGINT or SIGTERM. build is
 // called after the flags are parsed. The defaults must include application.id.
