@@ -34,13 +34,23 @@ func openLedger(path string) (*ledger, error) {
 	return l, json.Unmarshal(data, l)
 }
 
-// apply books a payment once, however often it comes.
+// apply books a payment once, however often it comes. After an error the ledger is as before, so
+// that the payment is not taken for a duplicate when it comes again.
 func (l *ledger) apply(p payment) error {
 	if l.Applied[p.ID] {
 		return nil
 	}
 	l.Balances[p.Account] += p.Amount
 	l.Applied[p.ID] = true
+	err := l.save()
+	if err != nil {
+		l.Balances[p.Account] -= p.Amount
+		delete(l.Applied, p.ID)
+	}
+	return err
+}
+
+func (l *ledger) save() error {
 	data, err := json.Marshal(l)
 	if err != nil {
 		return err

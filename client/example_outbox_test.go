@@ -109,17 +109,19 @@ func startRelay(ctx context.Context, properties client.Properties) (*relay, erro
 	}
 	admin, err := client.NewAdmin(properties)
 	if err != nil {
-		return nil, err
+		return nil, errors.Join(err, producer.Close())
 	}
 	r := &relay{producer: producer, admin: admin, progress: client.TopicPartition{Topic: "outbox-progress"},
 		group: client.GroupMetadata{GroupID: "outbox-relay", GenerationID: -1}}
 	// First the relay before is fenced, and what it left is ended; then its progress
 	// can't change any more.
 	if err := producer.InitTransactions(ctx); err != nil {
+		r.close()
 		return nil, err
 	}
 	offsets, err := admin.ListConsumerGroupOffsets(ctx, r.group.GroupID)
 	if err != nil {
+		r.close()
 		return nil, err
 	}
 	r.done = offsets[r.progress].Offset

@@ -68,18 +68,7 @@ func TestManualProduceAndConsume(t *testing.T) {
 	address := kafkatest.Start(t, kafkatest.Topic("orders", 1)).Addr()
 	ctx, stop := context.WithCancel(testwait.Context(t))
 	defer stop()
-	id := []byte("ann")
-	order := []byte("apples")
-	succeed(t, func() error {
-		producer, err := client.NewProducer(client.Properties{"bootstrap.servers": address})
-		if err != nil {
-			return err
-		}
-		defer producer.Close()
-
-		producer.Send(ctx, client.ProducerRecord{Topic: "orders", Key: id, Value: order}, nil)
-		return producer.Flush(ctx)
-	}())
+	succeed(t, sendOrder(ctx, address, []byte("ann"), []byte("apples")))
 
 	var got string
 	err := consumeOrders(ctx, address, func(_ context.Context, r *client.Record) error {
@@ -90,6 +79,17 @@ func TestManualProduceAndConsume(t *testing.T) {
 	if !errors.Is(err, context.Canceled) || got != "ann:apples" {
 		t.Errorf("read %q and ended with %v", got, err)
 	}
+}
+
+func sendOrder(ctx context.Context, address string, id, order []byte) error {
+	producer, err := client.NewProducer(client.Properties{"bootstrap.servers": address})
+	if err != nil {
+		return err
+	}
+	defer producer.Close()
+
+	producer.Send(ctx, client.ProducerRecord{Topic: "orders", Key: id, Value: order}, nil)
+	return producer.Flush(ctx)
 }
 
 func consumeOrders(ctx context.Context, address string, process func(context.Context, *client.Record) error) error {
@@ -347,24 +347,26 @@ func TestManualTransactionsEndAtAnErrorThatLasts(t *testing.T) {
 	}
 }
 
+func createOrders(ctx context.Context, address string) error {
+	admin, err := client.NewAdmin(client.Properties{"bootstrap.servers": address})
+	if err != nil {
+		return err
+	}
+	defer admin.Close()
+
+	err = admin.CreateTopics(ctx, client.NewTopic{Name: "orders", Partitions: 6})
+	if err != nil && !errors.Is(err, client.ErrTopicExists) {
+		return err
+	}
+	return nil
+}
+
 func TestManualAdmin(t *testing.T) {
 	t.Parallel()
 	address := kafkatest.StartCluster(t, 3).Addrs()[0]
 	ctx := t.Context()
 	for range 2 {
-		succeed(t, func() error {
-			admin, err := client.NewAdmin(client.Properties{"bootstrap.servers": address})
-			if err != nil {
-				return err
-			}
-			defer admin.Close()
-
-			err = admin.CreateTopics(ctx, client.NewTopic{Name: "orders", Partitions: 6})
-			if err != nil && !errors.Is(err, client.ErrTopicExists) {
-				return err
-			}
-			return nil
-		}())
+		succeed(t, createOrders(ctx, address))
 	}
 	admin, err := client.NewAdmin(client.Properties{"bootstrap.servers": address})
 	succeed(t, err)
@@ -403,12 +405,7 @@ func TestManualAccess(t *testing.T) {
 	err := admin.AlterUserSCRAMCredentials(ctx, client.SetSCRAMPassword("bob", client.SCRAMCredential{Mechanism: "SCRAM-SHA-256"}, password))
 	succeed(t, err)
 
-	acl := client.ACL{
-		ResourceType: "TOPIC", ResourceName: "orders", PatternType: "LITERAL",
-		Principal: "User:alice", Host: "*", Operation: "READ", Permission: "ALLOW",
-	}
-	err = admin.CreateACLs(ctx, acl)
-	succeed(t, err)
+	succeed(t, allowAlice(ctx, admin))
 
 	alice := client.QuotaEntity{"user": new("alice")}
 	err = admin.AlterClientQuotas(ctx, client.QuotaChange{Entity: alice, Ops: []client.QuotaOp{
@@ -417,11 +414,36 @@ func TestManualAccess(t *testing.T) {
 	}})
 	succeed(t, err)
 
+	succeed(t, changePasswords(ctx, admin, password))
+}
+
+func allowAlice(ctx context.Context, admin *client.Admin) error {
+	acl := client.ACL{
+		ResourceType: "TOPIC", ResourceName: "orders", PatternType: "LITERAL",
+		Principal: "User:alice", Host: "*", Operation: "READ", Permission: "ALLOW",
+	}
+	return admin.CreateACLs(ctx, acl)
+}
+
+func changePasswords(ctx context.Context, admin *client.Admin, password string) error {
 	sha512 := client.SCRAMCredential{Mechanism: "SCRAM-SHA-512", Iterations: 8192}
-	err = admin.AlterUserSCRAMCredentials(ctx,
+	return admin.AlterUserSCRAMCredentials(ctx,
 		client.SetSCRAMPassword("alice", sha512, password),
 		client.DeleteSCRAMPassword("bob", "SCRAM-SHA-256"))
-	succeed(t, err)
+}
+
+func TestManualSnippetsReturnARefusal(t *testing.T) {
+	t.Parallel()
+	node := kafkatest.Start(t, kafkatest.Topic("orders", 1))
+	ctx := testwait.Context(t)
+	failsWith(t, sendOrder(ctx, node.Addr(), []byte("ann"), make([]byte, 2<<20)), client.ErrRecordTooLarge)
+	admin := openAdmin(t, with(node))
+	failsWith(t, allowAlice(ctx, admin), kerr.SecurityDisabled)
+	failsWith(t, changePasswords(ctx, admin, "correct-horse"), kerr.ResourceNotFound)
+
+	const replicas = "3" // more than there are brokers
+	small := kafkatest.Start(t, kafkatest.Config("default.replication.factor", replicas))
+	failsWith(t, createOrders(ctx, small.Addr()), kerr.InvalidReplicationFactor)
 }
 
 func TestOrders(t *testing.T) {
@@ -467,11 +489,9 @@ func TestManualShareConsumer(t *testing.T) {
 		stop()
 		return nil
 	}
-	// The snippet's pause takes no time here.
-	time := struct {
-		Second time.Duration
-		Sleep  func(time.Duration)
-	}{Second: time.Second, Sleep: func(time.Duration) {}}
+	time := &fakeTime{Second: time.Second}
+	var logged testwait.Log
+	log := log.New(&logged, "", 0)
 	err := func() error {
 		consumer, err := client.NewShareConsumer(client.Properties{"bootstrap.servers": address, "group.id": "workers"})
 		if err != nil {
@@ -488,7 +508,8 @@ func TestManualShareConsumer(t *testing.T) {
 			}
 			var failed []*client.ShareRecord
 			for _, r := range records {
-				if process(r.Record) != nil {
+				if err := process(r.Record); err != nil {
+					log.Printf("delivery %d of a job failed: %v", r.DeliveryCount, err)
 					failed = append(failed, r)
 				} else if err := r.Accept(); err != nil {
 					return err
@@ -512,4 +533,26 @@ func TestManualShareConsumer(t *testing.T) {
 	if !errors.Is(err, context.Canceled) || attempts != 2 {
 		t.Errorf("got %v after %d attempts, want 2", err, attempts)
 	}
+	expectEqual(t, "the pauses", time.paused, 10*time.Second)
+	expectEqual(t, "the failure is logged", strings.Contains(logged.String(), "delivery 1 of a job failed: try again"), true)
+}
+
+func TestLedgerExampleBooksAPaymentAfterItsDiskHasFailed(t *testing.T) {
+	t.Parallel()
+	node := kafkatest.Start(t, kafkatest.Topic("payments", 1))
+	ctx := testwait.Context(t)
+	fill(ctx, with(node), "payments", `{"ID":"p1","Account":"ann","Amount":10}`)
+	properties := with(node, "group.id", "books", "auto.offset.reset", "earliest", "enable.auto.commit", "false")
+	path := filepath.Join(t.TempDir(), "missing", "ledger.json")
+	books, err := openLedger(path)
+	succeed(t, err)
+	_, err = book(ctx, properties, books, 1, false)
+	failsWith(t, err, os.ErrNotExist)
+
+	succeed(t, os.Mkdir(filepath.Dir(path), 0o700))
+	_, err = book(ctx, properties, books, 1, false)
+	succeed(t, err)
+	stored, err := openLedger(path)
+	succeed(t, err)
+	expectEqual(t, "the stored balances", stored.Balances, map[string]int{"ann": 10})
 }

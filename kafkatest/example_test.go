@@ -26,7 +26,11 @@ func ExampleStart() {
 		if err := client.ProduceSync(t.Context(), record).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
-		client.PollFetches(t.Context()).EachRecord(func(r *kgo.Record) {
+		fetches := client.PollFetches(t.Context())
+		if err := fetches.Err(); err != nil {
+			t.Fatal(err)
+		}
+		fetches.EachRecord(func(r *kgo.Record) {
 			if string(r.Value) != "three apples" {
 				t.Errorf("read %q", r.Value)
 			}
@@ -61,7 +65,12 @@ func ExampleOpen() {
 		fmt.Println(err)
 		return
 	}
-	client.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
+	fetches := client.PollFetches(ctx)
+	if err := fetches.Err(); err != nil {
+		fmt.Println(err)
+		return
+	}
+	fetches.EachRecord(func(r *kgo.Record) {
 		fmt.Printf("%s at offset %d\n", r.Value, r.Offset)
 	})
 	// Output: three apples at offset 0
