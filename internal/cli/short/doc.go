@@ -11,6 +11,7 @@
 //	parse.go     options and arguments
 //	call.go      Call: the values of one command line
 //	connect.go   the cluster and its registry
+//	optional_registry.go  the registry of a command that also works without one
 //	output.go    tables and JSON
 //	results.go   the outcome of a change; several tables
 //	list_option.go  options whose values are separated by commas

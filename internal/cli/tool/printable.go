@@ -4,9 +4,10 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"barnabas/internal/base/textfile"
 )
 
 // Printable replaces control characters, line separators, overrides of the text direction and
@@ -19,7 +20,7 @@ func Printable(text string) string {
 		switch {
 		case r == utf8.RuneError && size == 1:
 			fmt.Fprintf(&out, `\x%02x`, text[0])
-		case IsUnprintable(r):
+		case textfile.IsUnprintable(r):
 			out.WriteString(strings.Trim(strconv.QuoteRune(r), "'"))
 		default:
 			out.WriteRune(r)
@@ -27,11 +28,6 @@ func Printable(text string) string {
 		text = text[size:]
 	}
 	return out.String()
-}
-
-// IsUnprintable reports whether Printable replaces a character.
-func IsUnprintable(r rune) bool {
-	return unicode.In(r, unicode.Cc, unicode.Zl, unicode.Zp, unicode.Bidi_Control)
 }
 
 // Width returns the length of a text's Printable form in UTF-16 units, by which Apache Kafka's

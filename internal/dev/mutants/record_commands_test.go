@@ -3,7 +3,7 @@ package mutants
 const (
 	consumeDir    = "internal/cli/short/consume"
 	produceDir    = "internal/cli/short/produce"
-	recordLineDir = "internal/cli/short/recordline"
+	recordLineDir = "internal/clientkit/recordline"
 )
 
 var recordCommandFaults = []fault{
@@ -11,8 +11,8 @@ var recordCommandFaults = []fault{
 		name:      "control_characters_printed",
 		invariant: recordLineDir + " 1",
 		file:      recordLineDir + "/escape.go",
-		is:        "if tool.IsUnprintable(r) {",
-		becomes:   "if tool.IsUnprintable(r) && (r < ' ' || !PLANTED) {",
+		is:        "if textfile.IsUnprintable(r) {",
+		becomes:   "if textfile.IsUnprintable(r) && (r < ' ' || !PLANTED) {",
 		test:      "FuzzALineIsPrintableAndKeepsItsRecord",
 	},
 	{

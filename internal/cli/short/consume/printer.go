@@ -8,9 +8,9 @@ import (
 	"barnabas/client"
 	"barnabas/internal/cli/progress"
 	"barnabas/internal/cli/short"
-	"barnabas/internal/cli/short/recordline"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/expression"
+	"barnabas/internal/clientkit/recordline"
 	"barnabas/internal/clientkit/recordtext"
 	"barnabas/internal/formats/registryclient"
 )
@@ -68,7 +68,7 @@ func newPrinter(c *short.Call) (_ *printer, err error) {
 	default:
 		p.format = func(dst []byte, c *recordtext.Candidate) []byte { return recordline.AppendText(dst, c.DecodeValue()) }
 	}
-	registry, err := recordline.OptionalRegistry(c)
+	registry, err := c.OptionalRegistry()
 	if err != nil {
 		return nil, err
 	}

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"barnabas/internal/cli/short/recordline"
+	"barnabas/internal/clientkit/recordline"
 	"barnabas/internal/clientkit/recordtext"
 )
 

@@ -10,8 +10,8 @@ import (
 	"barnabas/internal/base/textfile"
 	"barnabas/internal/cli/progress"
 	"barnabas/internal/cli/short"
-	"barnabas/internal/cli/short/recordline"
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/clientkit/recordline"
 )
 
 // Command returns the declaration of barnabas produce.

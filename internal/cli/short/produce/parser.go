@@ -13,7 +13,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/cli/short"
-	"barnabas/internal/cli/short/recordline"
+	"barnabas/internal/clientkit/recordline"
 	"barnabas/internal/formats/registryclient"
 )
 
@@ -82,7 +82,7 @@ func newReader(c *short.Call) (_ *recordline.Reader, err error) {
 	if err != nil {
 		return nil, short.WithExit(short.ExitUsage, fmt.Errorf("--proto: %w", err))
 	}
-	r.Registry, err = recordline.OptionalRegistry(c)
+	r.Registry, err = c.OptionalRegistry()
 	return r, err
 }
 

@@ -10,8 +10,8 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/textfile"
-	"barnabas/internal/cli/short/recordline"
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/clientkit/recordline"
 )
 
 const (

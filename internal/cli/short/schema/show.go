@@ -12,8 +12,8 @@ import (
 
 	"barnabas/internal/base/workers"
 	"barnabas/internal/cli/short"
-	"barnabas/internal/cli/short/recordline"
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/clientkit/recordline"
 	"barnabas/internal/clientkit/recordtext"
 	"barnabas/internal/formats/registryclient"
 	"barnabas/internal/formats/schemas"

@@ -1,9 +1,9 @@
 // Package recordline is the form of a record as one line, which consume writes and produce reads.
-// docs/start/read-and-write.md describes the members of a JSON line.
+// docs/start/json-lines.md describes the members of a JSON line.
 //
 // Invariants:
 //
-//  1. No output has a character that tool.IsUnprintable reports, other than a tab in text, or invalid UTF-8.
+//  1. No output has a character that textfile.IsUnprintable reports, other than a tab in text, or invalid UTF-8.
 //  2. A JSON line determines the bytes of its record's key, value and headers. Where encoding what it shows
 //     would give other bytes, it has the stored ones too.
 //  3. A line whose stored bytes are not what it shows is refused, so that an edit is never dropped.
@@ -17,6 +17,5 @@
 //	read.go         a JSON line, or a line of text, as a record
 //	schemas.go      the schemas with which lines are encoded
 //	fingerprint.go  a name for a schema that does not depend on the registry
-//	registry.go     the registry of a command that also works without one
 //	definitions.go  Protobuf definitions in files
 package recordline

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"time"
 
 	"barnabas/internal/base/bounded"
 	"barnabas/internal/clientkit/recordtext"
@@ -252,4 +253,9 @@ func (r *Reader) decoderFor(d datum) (_ *recordtext.Decoder, err error) {
 		r.finder = NewFinder(r.Registry)
 	}
 	return recordtext.NewDecoder(r.finder, part, part)
+}
+
+// NewFinder returns a finder of schemas. registry is nil if the cluster has none.
+func NewFinder(registry *registryclient.Client) *lookup.Finder {
+	return lookup.New(registry, registry.Get, time.Now)
 }

@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 	"unsafe"
 
-	"barnabas/internal/cli/tool"
+	"barnabas/internal/base/textfile"
 	"barnabas/internal/clientkit/recordtext"
 	"barnabas/internal/formats/schemas/jsonscan"
 )
@@ -59,7 +59,7 @@ func appendEscaped(dst, text []byte) []byte {
 }
 
 func appendRune(dst []byte, r rune) []byte {
-	if tool.IsUnprintable(r) {
+	if textfile.IsUnprintable(r) {
 		return jsonscan.AppendEscape(dst, r)
 	}
 	return utf8.AppendRune(dst, r)

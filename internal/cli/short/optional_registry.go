@@ -1,23 +1,20 @@
-package recordline
+package short
 
 import (
 	"context"
 	"errors"
 	"net"
 	"net/url"
-	"time"
 
-	"barnabas/internal/cli/short"
-	"barnabas/internal/clientkit/recordtext/lookup"
 	"barnabas/internal/formats/registryclient"
 )
 
 // OptionalRegistry returns nil if the cluster has no schema registry. The local cluster has one only while
 // something listens at its address, because it may be a plain "barnabas server". A registry that the user has
 // named is never taken for absent.
-func OptionalRegistry(c *short.Call) (*registryclient.Client, error) {
+func (c *Call) OptionalRegistry() (*registryclient.Client, error) {
 	config, err := c.RegistryConfig()
-	if errors.Is(err, short.ErrNoRegistry) {
+	if errors.Is(err, ErrNoRegistry) {
 		return nil, nil
 	} else if err != nil {
 		return nil, err
@@ -42,9 +39,4 @@ func isListening(ctx context.Context, address string) bool {
 		_ = conn.Close() // nothing was written
 	}
 	return err == nil
-}
-
-// NewFinder returns a finder of schemas. registry is nil if the cluster has none.
-func NewFinder(registry *registryclient.Client) *lookup.Finder {
-	return lookup.New(registry, registry.Get, time.Now)
 }

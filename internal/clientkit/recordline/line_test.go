@@ -11,7 +11,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/race"
-	"barnabas/internal/cli/tool"
+	"barnabas/internal/base/textfile"
 	"barnabas/internal/clientkit/recordtext"
 )
 
@@ -41,7 +41,7 @@ func samples() []string {
 }
 
 func isPrintable(text string) bool {
-	return utf8.ValidString(text) && !strings.ContainsFunc(text, tool.IsUnprintable)
+	return utf8.ValidString(text) && !strings.ContainsFunc(text, textfile.IsUnprintable)
 }
 
 func FuzzALineIsPrintableAndKeepsItsRecord(f *testing.F) {
