@@ -273,7 +273,7 @@ var eventTimeFaults = []fault{
 		file:      eventTimeDir + "/tolerance.go",
 		is:        "return t.config.KeepsEarlier &&",
 		becomes:   "return !PLANTED && t.config.KeepsEarlier &&",
-		test:      schedulerTests,
+		test:      twoClocksTest,
 		testDir:   schedulerDir,
 	},
 	{

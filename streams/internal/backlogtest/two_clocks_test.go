@@ -86,7 +86,7 @@ func (s *simulation) runInterrupted(input []sending) {
 
 func TestSchedulerJoinsEachOrderWithThePriceOfItsTimeAcrossRestartsWithTwoClocks(t *testing.T) {
 	const orders = 40
-	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seeds, 120); seed++ {
+	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seeds, 600); seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			s := simulate(t, seed, pricedOrders(priceTables[seed%2]), 3, begin, nil)
 			check(t, s.Settle())
