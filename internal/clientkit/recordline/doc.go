@@ -6,8 +6,9 @@
 //  1. No output has a character that textfile.IsUnprintable reports, other than a tab in text, or invalid UTF-8.
 //  2. A JSON line determines the bytes of its record's key, value and headers. Where encoding what it shows
 //     would give other bytes, it has the stored ones too.
-//  3. A line whose stored bytes are not what it shows is refused, so that an edit is never dropped.
+//  3. A line's stored bytes are written only if it still shows them, so that an edit is never dropped.
 //  4. A line's schema id is used only if it has the line's schema in this registry too.
+//  5. A JSON tool's spelling changes no key, and jq's changes no value. No number is rounded, also beside an edit.
 //
 // Files:
 //
@@ -15,6 +16,12 @@
 //	json_check.go   recognizing JSON in text
 //	write.go        a record as a JSON line
 //	read.go         a JSON line, or a line of text, as a record
+//	spelling.go     the JSON that tools pass on unchanged
+//	stored.go       the stored bytes in a line
+//	edits.go        telling an edit from a tool's spelling
+//	foreign.go      the lines of other tools
+//	other_registry.go  finding a schema that has another id here
+//	register.go     copying a schema from another registry
 //	schemas.go      the schemas with which lines are encoded
 //	fingerprint.go  a name for a schema that does not depend on the registry
 //	definitions.go  Protobuf definitions in files

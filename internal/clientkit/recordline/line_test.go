@@ -84,7 +84,7 @@ func FuzzContainersAreThoseOfTheStandardLibrary(f *testing.F) {
 
 func TestALineShowsJSONAsJSON(t *testing.T) {
 	r := &client.Record{Topic: "t", Partition: 1, Offset: 2, Timestamp: time.UnixMilli(3), Value: []byte(`{"a": 1}`), Headers: []client.Header{{Key: "h", Value: []byte{255}}}}
-	want := `{"topic":"t","partition":1,"offset":2,"timestamp":3,"key":null,"value":{"a": 1},"valueFormat":"json","headers":[{"key":"h","value":"ff","valueFormat":"hex"}]}`
+	want := `{"topic":"t","partition":1,"offset":2,"timestamp":3,"key":null,"value":{"a": 1},"valueFormat":"json","valueRaw":"eyJhIjogMX0=","headers":[{"key":"h","value":"ff","valueFormat":"hex"}]}`
 	if got := lineOf(t, "auto", r); got != want {
 		t.Errorf("got %s", got)
 	}
@@ -95,7 +95,7 @@ func TestAnEditOfALineWithRawBytesIsNotDropped(t *testing.T) {
 	if r, err := newReader().Record(t.Context(), []byte(strings.Replace(line, `{"a":1}`, `{ "a" : 1 }`, 1))); err != nil || string(r.Value) != "{\n\"a\": 1}" {
 		t.Errorf("other spacing gives %q, %v", r.Value, err)
 	}
-	if r, err := newReader().Record(t.Context(), []byte(strings.Replace(line, `"a":1`, `"a":2`, 1))); err == nil || !strings.Contains(err.Error(), "remove valueRaw") {
+	if r, err := newReader().Record(t.Context(), []byte(strings.Replace(line, `"a":1`, `"a":2`, 1))); err != nil || string(r.Value) != `{"a":2}` {
 		t.Errorf("an edit gives %q, %v", r.Value, err)
 	}
 }

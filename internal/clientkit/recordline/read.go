@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"barnabas/client"
-	"barnabas/internal/clientkit/expression"
 	"barnabas/internal/clientkit/recordtext"
 	"barnabas/internal/formats/registryclient"
 )
@@ -78,10 +77,22 @@ func (d datum) isNull() bool { return d.shown == nil || string(d.shown) == "null
 func parseLine(text []byte) (l line, err error) {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&l); err != nil {
-		return l, explainJSON(err)
+	err = decoder.Decode(&l)
+	var members object
+	if err != nil || l.Topic == "" { // not as a Writer has written it
+		members = membersOf(text)
 	}
 	switch {
+	case members.isOldDownload():
+		return l, ErrOldDownload
+	case members.isKcats():
+		l, err = parseKcat(text)
+	case err != nil:
+		err = explainJSON(err)
+	}
+	switch {
+	case err != nil:
+		return l, err
 	case len(bytes.TrimSpace(text[decoder.InputOffset():])) > 0:
 		return l, errors.New("text follows the JSON object; a line has one record, and no comma at its end")
 	case l.Value == nil:
@@ -113,37 +124,14 @@ func explainJSON(err error) error {
 	return fmt.Errorf("%q cannot be the JSON %s", wrong.Field, wrong.Value)
 }
 
-// IsWritten reports whether a line comes from a Writer, even if a program such as jq has changed it since, and is
-// not a value that happens to be JSON.
-func IsWritten(text []byte) bool {
-	has := members(text)
-	return has["value"] && (has["valueFormat"] || has["keyFormat"] || (has["offset"] && has["headers"]))
-}
-
-// ResemblesRecord reports whether a line may be meant as a whole record, such as {"key":"k","value":"v"}.
-func ResemblesRecord(text []byte) bool {
-	has := members(text)
-	return (has["value"] && (has["key"] || has["headers"])) || (has["payload"] && has["offset"]) // the last is kcat's
-}
-
-// members returns the names in a JSON object, and none for other text.
-func members(text []byte) map[string]bool {
-	var object map[string]json.RawMessage
-	if json.Unmarshal(text, &object) != nil {
-		return nil
-	}
-	has := map[string]bool{}
-	for name := range object {
-		has[name] = true
-	}
-	return has
-}
-
 // Record returns the record of a JSON line, without a topic. It shares no memory with text.
 func (r *Reader) Record(ctx context.Context, text []byte) (record client.ProducerRecord, err error) {
 	l, err := parseLine(text)
 	if err != nil {
 		return record, err
+	}
+	if l.Offset != nil && l.KeyFormat == "" && l.ValueFormat == "" && (isReplaced(l.Key) || isReplaced(l.Value)) {
+		r.warnOnce("A line has U+FFFD, which tools such as rpk print in place of binary data. It is written as that character. barnabas consume -o json keeps all bytes.")
 	}
 	record.Partition = l.Partition
 	if l.Timestamp != nil {
@@ -183,11 +171,14 @@ func (h header) parse() (client.Header, error) {
 // Text returns the key or value for text as a user types it, which is JSON if there is a schema. The result
 // shares no memory with text.
 func (r *Reader) Text(ctx context.Context, at registryclient.Place, text []byte) ([]byte, error) {
-	codec, err := r.codec(ctx, at, datum{})
-	if err != nil || codec == nil {
-		return append([]byte{}, text...), err
+	codec, err := r.codec(ctx, r.Topic, at, datum{})
+	if err != nil {
+		return nil, err
 	}
-	r.noteEncoding(at, encoding{format: codec.Format, id: codec.Ref.ID})
+	r.noteEncoding(at, codec)
+	if codec == nil {
+		return append([]byte{}, text...), nil
+	}
 	data, err := codec.Encode(at, text)
 	if err != nil && !bytes.ContainsAny(text[:min(len(text), 1)], `{["`) {
 		// The schema may be that of a string, which nobody types with quotes.
@@ -199,33 +190,55 @@ func (r *Reader) Text(ctx context.Context, at registryclient.Place, text []byte)
 }
 
 // encode returns the bytes of a key or value. source is the record as far as it is known.
-func (r *Reader) encode(ctx context.Context, source *client.Record, at registryclient.Place, d datum) ([]byte, error) {
-	if d.raw != nil && r.choice(at).Schema == Auto {
-		if d.hasRef() {
-			if _, err := r.codec(ctx, at, d); err != nil {
-				return nil, err
-			}
-			r.noteEncoding(at, encoding{format: d.format, id: d.schemaID})
-		}
-		return r.stored(ctx, *source, at, d)
-	}
-	if d.isNull() && d.raw == nil {
+func (r *Reader) encode(ctx context.Context, source *client.Record, at registryclient.Place, d datum) (_ []byte, err error) {
+	if d.isAbsent() {
 		return nil, nil
 	}
-	codec, err := r.codec(ctx, at, d)
-	switch {
-	case err != nil:
+	var original *stored
+	var edited bool
+	if d.raw != nil {
+		original, err = r.readStored(ctx, *source, at, d)
+	}
+	if original != nil {
+		d.shown, edited, err = r.undoRespelling(at, d.shown, original)
+	}
+	if err != nil || (d.isNull() && edited) {
 		return nil, err
+	}
+	codec, err := r.codec(ctx, source.Topic, at, d)
+	if err != nil {
+		return nil, err
+	}
+	r.noteEncoding(at, codec)
+	if original != nil {
+		if !edited && original.isEncodedAs(codec, d) { // invariant 3
+			copy(at.Headers, original.headers)
+			return original.data, nil
+		}
+		if loss := original.loss(); loss != "" {
+			r.warnOnce("A " + partName(at) + " is encoded anew. " + loss)
+		}
+	}
+	switch {
 	case codec != nil:
-		r.noteEncoding(at, encoding{format: codec.Format, id: codec.Ref.ID})
 		data, err := codec.Encode(at, d.shown)
 		return data, misfit(codec, err)
 	case d.hasCodec():
 		return d.shown, nil // the user wants no schema
-	case d.raw != nil:
-		return r.stored(ctx, *source, at, d)
 	}
 	return d.literal()
+}
+
+// undoRespelling returns what a line shows, with the numbers that a JSON tool has changed as they were stored.
+func (r *Reader) undoRespelling(at registryclient.Place, shown []byte, original *stored) (_ []byte, edited bool, err error) {
+	c, err := compare(shown, original.shown)
+	if err != nil {
+		return nil, false, err
+	}
+	if c.rounded {
+		r.warnOnce(fmt.Sprintf("A tool has rounded numbers in a %[1]s, and their stored digits are written. Remove %[1]sRaw from a line to write it as it is.", partName(at)))
+	}
+	return c.restored, c.edited, nil
 }
 
 func misfit(c *recordtext.Codec, err error) error {
@@ -261,44 +274,4 @@ func (d datum) literal() ([]byte, error) {
 		return nil, fmt.Errorf("the format %s needs a string", d.format)
 	}
 	return nil, fmt.Errorf("the format %.40q cannot be written; the formats are text, json, hex, base64, integer, msgpack, avro, protobuf and jsonschema", d.format)
-}
-
-// stored returns the raw bytes of d, if they are what it shows (invariant 3).
-func (r *Reader) stored(ctx context.Context, source client.Record, at registryclient.Place, d datum) ([]byte, error) {
-	name := partName(at)
-	data, err := base64.StdEncoding.AppendDecode([]byte{}, []byte(*d.raw))
-	if err != nil {
-		return nil, fmt.Errorf("%sRaw is not base64: %w", name, err)
-	}
-	decoder, err := r.decoderFor(d)
-	if err != nil {
-		return nil, err
-	}
-	var decoded recordtext.Decoded
-	if at.Key {
-		source.Key = data
-		decoded = decoder.Key(ctx, &source)
-	} else {
-		source.Value = data
-		decoded = decoder.Value(ctx, &source)
-	}
-	if decoded.Problem != nil {
-		return nil, fmt.Errorf("%sRaw: %w", name, decoded.Problem)
-	}
-	if again, _ := appendShown(nil, decoded); !isSameJSON(again, d.shown) {
-		return nil, fmt.Errorf("it is not what %[1]sRaw has; remove %[1]sRaw from a line whose %[1]s you edit", name)
-	}
-	return data, nil
-}
-
-func isSameJSON(a, b []byte) bool {
-	if bytes.Equal(a, b) {
-		return true
-	}
-	constant, err := expression.NewConstant(a)
-	if err != nil {
-		return false
-	}
-	equal, err := constant.Equals(b)
-	return equal && err == nil
 }

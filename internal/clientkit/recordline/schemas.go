@@ -3,7 +3,6 @@ package recordline
 import (
 	"cmp"
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"strconv"
@@ -48,16 +47,51 @@ type Reader struct {
 	// Registry and Definitions may be nil.
 	Registry    *registryclient.Client
 	Definitions *protofiles.Set
-	// Warn, if not nil, is called at most once.
+	// Source, if not nil, is the registry that the lines come from. Their schemas are registered in Registry.
+	Source *registryclient.Client
+	// Warn, if not nil, gets each warning once.
 	Warn func(format string, args ...any)
 
 	codecs bounded.Map[codecKey, *recordtext.Codec]
 	latest map[string]int32 // by subject; 0 if it does not exist
 	finder *lookup.Finder
 	hashes fingerprints
-	// first is the encoding of the first value that has one. mixed is set if a later one differs.
-	first encoding
-	mixed bool
+	warned map[string]bool
+
+	// found has the schemas that lines have named. versions has the ids of subjects by their hashes, and searched
+	// counts those.
+	found    bounded.Map[namedSchema, foundSchema]
+	versions map[string]map[string]int32
+	searched int
+	// registered has the subjects that the Reader has created, with the greatest of the source's versions in each.
+	registered map[string]int32
+
+	// first is the encoding of the first value that has one. mixed is set if a later one differs, and plain if a value
+	// has none.
+	first        encoding
+	mixed, plain bool
+}
+
+func (r *Reader) warn(format string, args ...any) {
+	if r.Warn != nil {
+		r.Warn(format, args...)
+	}
+}
+
+// isFirst reports whether it is called with a name for the first time. The names are constants.
+func (r *Reader) isFirst(name string) bool {
+	if r.warned == nil {
+		r.warned = map[string]bool{}
+	}
+	first := !r.warned[name]
+	r.warned[name] = true
+	return first
+}
+
+func (r *Reader) warnOnce(text string) {
+	if r.isFirst(text) {
+		r.warn("%s", text)
+	}
 }
 
 // encoding is a format, with the id of its schema if the registry has one.
@@ -66,8 +100,14 @@ type encoding struct {
 	id     int32
 }
 
-func (r *Reader) noteEncoding(at registryclient.Place, e encoding) {
-	if !at.Key && e.format != "msgpack" {
+// noteEncoding is called for each key and value that is not null. codec is nil if it is written as it is.
+func (r *Reader) noteEncoding(at registryclient.Place, codec *recordtext.Codec) {
+	switch {
+	case at.Key:
+	case codec == nil || codec.Format == "msgpack":
+		r.plain = true
+	default:
+		e := encoding{format: codec.Format, id: codec.Ref.ID}
 		r.first = cmp.Or(r.first, e)
 		r.mixed = r.mixed || e != r.first
 	}
@@ -77,6 +117,8 @@ func (r *Reader) noteEncoding(at registryclient.Place, e encoding) {
 // where a user sees that a registry was missing.
 func (r *Reader) Encoding() string {
 	switch {
+	case r.plain && r.first.format != "":
+		return "some with a schema and some without"
 	case r.mixed:
 		return "with several schemas"
 	case r.first.id != 0:
@@ -94,7 +136,10 @@ type codecKey struct {
 	subject, message string
 }
 
-var errNoRegistry = SchemaError{errors.New("the cluster has no schema registry; name one with --registry")}
+var (
+	errNoRegistry    = SchemaError{errors.New("the cluster has no schema registry; name one with --registry")}
+	errNoDefinitions = errors.New("the line has Protobuf without a schema id; name its definitions with --proto")
+)
 
 func (r *Reader) choice(at registryclient.Place) Choice {
 	if at.Key {
@@ -111,7 +156,7 @@ func (d datum) hasCodec() bool {
 }
 
 // codec returns nil for data that is written as it is.
-func (r *Reader) codec(ctx context.Context, at registryclient.Place, d datum) (*recordtext.Codec, error) {
+func (r *Reader) codec(ctx context.Context, sourceTopic string, at registryclient.Place, d datum) (*recordtext.Codec, error) {
 	choice := r.choice(at)
 	key := codecKey{subject: r.Topic + "-" + partName(at), message: cmp.Or(choice.Message, d.message)}
 	id, notAnID := strconv.ParseInt(choice.Schema, 10, 32)
@@ -128,7 +173,7 @@ func (r *Reader) codec(ctx context.Context, at registryclient.Place, d datum) (*
 	case choice.Schema != Auto:
 		key.subject = choice.Schema
 	case d.hasRef():
-		return r.namedCodec(ctx, at, key, d)
+		return r.namedCodec(ctx, sourceTopic, at, key, d)
 	case d.format == "msgpack":
 		return &recordtext.Codec{Format: d.format}, nil
 	case (d.format == "protobuf" || d.format == "") && r.Definitions != nil && key.message != "":
@@ -142,15 +187,11 @@ func (r *Reader) codec(ctx context.Context, at registryclient.Place, d datum) (*
 	return r.subjectCodec(ctx, key, required)
 }
 
-// namedCodec returns the codec of the schema that a line names (invariant 4).
-func (r *Reader) namedCodec(ctx context.Context, at registryclient.Place, key codecKey, d datum) (*recordtext.Codec, error) {
-	key.ref.ID = d.schemaID
-	if d.schemaID == 0 {
-		guid, err := hex.DecodeString(d.schemaGUID)
-		if err != nil || len(guid) != len(key.ref.GUID) {
-			return nil, errors.New("the GUID of a schema has 32 hex digits")
-		}
-		key.ref.GUID = [16]byte(guid)
+// namedCodec returns the codec of the schema that a line names.
+func (r *Reader) namedCodec(ctx context.Context, sourceTopic string, at registryclient.Place, key codecKey, d datum) (_ *recordtext.Codec, err error) {
+	key.ref, err = r.localRef(ctx, sourceTopic, at, d)
+	if err != nil {
+		return nil, err
 	}
 	message := key.message
 	key.message = "" // another schema may have none
@@ -158,7 +199,7 @@ func (r *Reader) namedCodec(ctx context.Context, at registryclient.Place, key co
 	if err != nil {
 		return nil, err
 	}
-	if (d.format != "" && d.format != codec.Format) || (d.schemaHash != "" && d.schemaHash != r.hashes.of(codec.Schema)) {
+	if d.format != "" && d.format != codec.Format {
 		return nil, SchemaError{fmt.Errorf("its schema id has another schema in this registry; register the schema as %s, and add %s latest", key.subject, option(at))}
 	}
 	key.message = message
@@ -168,13 +209,11 @@ func (r *Reader) namedCodec(ctx context.Context, at registryclient.Place, key co
 // warnIfSubjectExists is for the first line whose format rules out a schema. A copy must keep such records, but
 // they may come from a topic without schemas.
 func (r *Reader) warnIfSubjectExists(ctx context.Context, at registryclient.Place, subject string) {
-	if at.Key || r.Warn == nil || r.Registry == nil {
+	if at.Key || r.Warn == nil || r.Registry == nil || !r.isFirst("subject") {
 		return
 	}
-	warn := r.Warn
-	r.Warn = nil
 	if _, err := r.Registry.Versions(ctx, subject); err == nil {
-		warn("The subject %s exists, but values of the lines have no schema, and are written without one. --schema latest encodes them.", subject)
+		r.warn("The subject %s exists, but values of the lines have no schema, and are written without one. --schema latest encodes them.", subject)
 	}
 }
 

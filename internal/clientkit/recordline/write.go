@@ -11,12 +11,14 @@ import (
 	"barnabas/internal/clientkit/recordtext"
 	"barnabas/internal/clientkit/recordtext/lookup"
 	"barnabas/internal/formats/registryclient"
+	"barnabas/internal/formats/schemas/jsonscan"
 )
 
 // Writer writes records as JSON lines. The zero value is ready. It is not safe for concurrent use.
 type Writer struct {
-	encoded []byte // reused for each record
-	hashes  fingerprints
+	encoded  []byte // reused for each record
+	hashes   fingerprints
+	verbatim jsonscan.Verbatim
 }
 
 // Append appends the line of a candidate's record, without a line end. The candidate notes what was not decoded.
@@ -58,7 +60,9 @@ func (w *Writer) appendDatum(dst []byte, at registryclient.Place, d recordtext.D
 	if data == nil {
 		return dst
 	}
-	exact := w.isExact(at, d, format, dst[start:], data)
+	shown := dst[start:]
+	isString := format == "text" || format == "hex"
+	exact := (isString || w.survivesTools(shown, at.Key)) && w.isExact(at, d, format, shown, data)
 	dst = appendName(dst, name, "Format")
 	dst = append(dst, '"')
 	dst = append(dst, format...)

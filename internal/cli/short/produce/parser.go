@@ -133,8 +133,8 @@ func (p *parser) detectInput(line []byte) error {
 	switch trimmed := string(bytes.TrimSpace(line)); {
 	case recordline.IsWritten(line):
 		p.input = "json"
-	case recordline.ResemblesRecord(line):
-		return doubt{errors.New("it may be a whole record; -i json reads its key and value, and -i text stores each line as a value")}
+	case recordline.Resemblance(line) != "":
+		return doubt{fmt.Errorf("it may be %s; -i json reads its key and value, and -i text stores each line as a value", recordline.Resemblance(line))}
 	case trimmed == "{" || trimmed == "[":
 		return doubt{errors.New("the JSON has several lines; jq -c puts each on one line, and -i raw stores all input as one value")}
 	default:

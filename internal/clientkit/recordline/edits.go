@@ -1,0 +1,187 @@
+package recordline
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"math"
+	"reflect"
+	"slices"
+	"strconv"
+
+	"barnabas/internal/clientkit/expression"
+)
+
+// comparison tells a user's edit of a key or value from what a JSON tool has done to it on the way: other spacing,
+// escapes and order of members, and numbers that have passed through a double.
+type comparison struct {
+	shown   []byte
+	decoder *json.Decoder // of shown
+	// numbers has the distinct numbers of the original, by their doubles.
+	numbers map[float64][]json.Number
+
+	// restored is shown up to the offset copied, with the original's numbers in place of the respelled ones.
+	restored []byte
+	copied   int
+	edited   bool
+	// rounded is true if a number had another value than the original that replaces it.
+	rounded bool
+}
+
+// compare compares the JSON that a line shows with that of its stored bytes.
+func compare(shown, original []byte) (*comparison, error) {
+	if bytes.Equal(shown, original) {
+		return &comparison{restored: shown}, nil
+	}
+	before, err := decodeTree(original)
+	if err != nil {
+		return nil, err
+	}
+	c := &comparison{shown: shown, decoder: numberDecoder(shown), numbers: map[float64][]json.Number{}}
+	c.collectNumbers(before)
+	now, err := decodeTree(shown)
+	if err == nil {
+		err = c.restoreNumbers(before, now)
+	}
+	if err != nil {
+		return nil, err
+	}
+	c.restored = append(c.restored, shown[c.copied:]...)
+	after, err := decodeTree(c.restored)
+	c.edited = !reflect.DeepEqual(before, after)
+	return c, err
+}
+
+func numberDecoder(text []byte) *json.Decoder {
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.UseNumber()
+	return decoder
+}
+
+// decodeTree keeps the last of the members with one name, as JSON tools do.
+func decodeTree(text []byte) (tree any, err error) {
+	err = numberDecoder(text).Decode(&tree)
+	return tree, err
+}
+
+func (c *comparison) collectNumbers(tree any) {
+	switch v := tree.(type) {
+	case map[string]any:
+		for _, member := range v {
+			c.collectNumbers(member)
+		}
+	case []any:
+		for _, element := range v {
+			c.collectNumbers(element)
+		}
+	case json.Number:
+		// Two are enough to know that a double stands for several.
+		known := c.numbers[double(v)]
+		if len(known) == 0 || (len(known) == 1 && !isSameNumber(known[0], v)) {
+			c.numbers[double(v)] = append(known, v)
+		}
+	}
+}
+
+// restoreNumbers reads the next value of shown, which has decoded as now. before is what the original has in its
+// place, or nil.
+func (c *comparison) restoreNumbers(before, now any) error {
+	token, err := c.decoder.Token()
+	if number, isNumber := token.(json.Number); isNumber {
+		return c.restoreNumber(number, before)
+	}
+	if _, opens := token.(json.Delim); !opens || err != nil {
+		return err
+	}
+	for i := 0; c.decoder.More(); i++ {
+		var place any = i
+		if token == json.Delim('{') {
+			place, err = c.decoder.Token()
+		}
+		if err == nil {
+			err = c.restoreNumbers(childrenAt(place, before, now))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	_, err = c.decoder.Token()
+	return err
+}
+
+// childrenAt returns the members of a name, or the elements at an index. An array whose length has changed gives no
+// element of the original, since its elements may have moved.
+func childrenAt(place, before, now any) (childBefore, childNow any) {
+	if name, isName := place.(string); isName {
+		membersBefore, _ := before.(map[string]any)
+		membersNow, _ := now.(map[string]any)
+		return membersBefore[name], membersNow[name]
+	}
+	i, _ := place.(int)
+	elementsBefore, _ := before.([]any)
+	elementsNow, _ := now.([]any)
+	switch {
+	case i >= len(elementsNow): // in a member that a later one of its name replaces
+		return nil, nil
+	case len(elementsBefore) != len(elementsNow):
+		return nil, elementsNow[i]
+	}
+	return elementsBefore[i], elementsNow[i]
+}
+
+// restoreNumber replaces the number that was just read if it is the original's as a tool writes it. One that has
+// moved is recognized by its double.
+func (c *comparison) restoreNumber(number json.Number, before any) error {
+	original, inPlace := before.(json.Number)
+	if !inPlace || double(original) != double(number) {
+		candidates := c.numbers[double(number)]
+		switch {
+		case len(candidates) == 0 || !isPrintedDouble(number):
+			return nil
+		case len(candidates) > 1:
+			return fmt.Errorf("%.40s may be %.40s or %.40s after rounding; edit it with a tool that keeps all digits, and remove the stored bytes",
+				number, candidates[0], candidates[1])
+		case isSameNumber(candidates[0], number):
+			return nil
+		}
+		original = candidates[0]
+	}
+	if !isSameNumber(original, number) {
+		if !isPrintedDouble(number) {
+			return nil
+		}
+		c.rounded = true
+	}
+	end := int(c.decoder.InputOffset())
+	c.restored = append(append(c.restored, c.shown[c.copied:end-len(number)]...), original...)
+	c.copied = end
+	return nil
+}
+
+// double returns the nearest double that is finite, as jq does.
+func double(number json.Number) float64 {
+	f, _ := number.Float64() // the only error is for an infinite result
+	return max(min(f, math.MaxFloat64), -math.MaxFloat64)
+}
+
+// isPrintedDouble reports whether a number is its double with the fewest digits, with 17, or with all.
+func isPrintedDouble(number json.Number) bool {
+	f := double(number)
+	printed := []string{strconv.FormatFloat(f, 'e', -1, 64), strconv.FormatFloat(f, 'e', 16, 64)}
+	if f == math.Trunc(f) {
+		printed = append(printed, strconv.FormatFloat(f, 'f', 0, 64))
+	}
+	return slices.ContainsFunc(printed, func(text string) bool { return isSameNumber(json.Number(text), number) })
+}
+
+func isSameNumber(a, b json.Number) bool {
+	if a == b {
+		return true
+	}
+	constant, err := expression.NewConstant([]byte(a))
+	if err != nil {
+		return false
+	}
+	equal, err := constant.Equals([]byte(b))
+	return equal && err == nil
+}

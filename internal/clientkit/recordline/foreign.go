@@ -1,0 +1,129 @@
+package recordline
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"strings"
+)
+
+// ErrOldDownload is the error for the console's other JSON download. That has every key and value as a string, and no
+// schema ids or stored bytes.
+var ErrOldDownload = errors.New(`it is from the console's download "JSON, as shown", which does not determine a record's bytes; choose the console's first format, or use barnabas consume -o json`)
+
+// object is the members of a JSON object, by their names in lower case.
+type object map[string]json.RawMessage
+
+// membersOf returns none for text that is no JSON object.
+func membersOf(text []byte) object {
+	var members object
+	if json.Unmarshal(text, &members) != nil {
+		return nil
+	}
+	lower := object{}
+	for name, value := range members {
+		lower[strings.ToLower(name)] = value
+	}
+	return lower
+}
+
+func (o object) has(names ...string) bool {
+	for _, name := range names {
+		if o[name] == nil {
+			return false
+		}
+	}
+	return true
+}
+
+func (o object) isKcats() bool { return o.has("payload", "offset") }
+
+// isOldDownload also recognizes a line whose member problem was removed, by a format that no Writer gives such a value.
+func (o object) isOldDownload() bool {
+	if o.has("topic") || !o.has("offset", "keyformat", "valueformat") {
+		return false
+	}
+	if o.has("problem") {
+		return true
+	}
+	for _, part := range []string{"key", "value"} {
+		var text string
+		isString := json.Unmarshal(o[part], &text) == nil
+		switch format := string(o[part+"format"]); format {
+		case `"null"`:
+			return true
+		case `"json"`, `"avro"`, `"protobuf"`, `"jsonschema"`, `"msgpack"`:
+			if isString && isContainer([]byte(text)) && !o.has(part+"schemaid") {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// IsWritten reports whether a line comes from a Writer, even if a program such as jq has changed it since, and is
+// not a value that happens to be JSON.
+func IsWritten(text []byte) bool {
+	var members map[string]json.RawMessage
+	if json.Unmarshal(text, &members) != nil {
+		return false
+	}
+	o := object(members)
+	return o.has("value", "valueFormat") || o.has("value", "keyFormat") || o.has("value", "offset", "headers")
+}
+
+// Resemblance names what a line that IsWritten rejects may be meant as, or returns "" if it is just a value.
+func Resemblance(text []byte) string {
+	o := membersOf(text)
+	isTyped := o.has("value", "key") || o.has("value", "headers")
+	switch {
+	case o.isKcats():
+		return "a record that kcat -J has printed"
+	case o.has("partition", "offset") && (o.has("value") || o.has("topic", "timestamp")):
+		return "a record that rpk or a similar tool has printed"
+	case isTyped && strings.Contains(string(text), `"value"`):
+		return "a whole record"
+	}
+	return ""
+}
+
+// kcatLine is a line of kcat -J.
+type kcatLine struct {
+	Topic     string          `json:"topic"`
+	Partition *int32          `json:"partition"`
+	Offset    *int64          `json:"offset"`
+	Timestamp *int64          `json:"ts"`
+	Headers   []*string       `json:"headers"` // names and values in turn
+	Key       json.RawMessage `json:"key"`
+	Payload   json.RawMessage `json:"payload"`
+}
+
+// parseKcat reads a line of kcat -J. Its strings are the stored bytes, so no schema applies to them.
+func parseKcat(text []byte) (l line, err error) {
+	var k kcatLine
+	if err := json.Unmarshal(text, &k); err != nil || len(k.Headers)%2 != 0 {
+		return l, errors.New("it resembles the output of kcat -J, but its members have other types")
+	}
+	for _, part := range []json.RawMessage{k.Key, k.Payload} {
+		if part != nil && json.Unmarshal(part, new(*string)) != nil {
+			return l, errors.New("kcat has decoded this record with -s, so the line lacks its bytes; use barnabas consume -o json")
+		}
+	}
+	l = line{Topic: k.Topic, Partition: k.Partition, Offset: k.Offset, Timestamp: k.Timestamp, Key: k.Key, KeyFormat: "text", Value: k.Payload, ValueFormat: "text"}
+	for i := 0; i < len(k.Headers); i += 2 {
+		l.Headers = append(l.Headers, header{Key: quotedOrNull(k.Headers[i]), Value: quotedOrNull(k.Headers[i+1])})
+	}
+	return l, nil
+}
+
+func quotedOrNull(text *string) json.RawMessage {
+	if text == nil {
+		return nil
+	}
+	return appendQuoted(nil, *text)
+}
+
+// isReplaced reports whether JSON has the replacement character, plain or as an escape.
+func isReplaced(text []byte) bool {
+	return bytes.Contains(text, []byte("\uFFFD")) || bytes.Contains(bytes.ToLower(text), []byte(`\ufffd`))
+}

@@ -1,0 +1,55 @@
+package recordline
+
+import (
+	"math"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"barnabas/internal/formats/schemas/jsonscan"
+)
+
+const (
+	// safeDigits is how many digits every number keeps as a double.
+	safeDigits = 15
+	// maxNames bounds the members of the open objects that are searched for a repeated name. JSON with more counts
+	// as respelled.
+	maxNames = 1024
+)
+
+// toolRules describes the JSON that jq and JavaScript write as they have read it.
+var toolRules = jsonscan.Rules{Depth: maxDepth, MaxRune: utf8.MaxRune, UniqueNames: maxNames, NumberEnd: keptNumberEnd}
+
+// keptNumberEnd returns the end of the number at text[i], or -1 if a tool that holds numbers as doubles may round it or
+// write it in another way.
+func keptNumberEnd(text string, i int) int {
+	s := jsonscan.Scanner{Text: text, Pos: i}
+	number, whole := s.Number()
+	digits := strings.TrimPrefix(number, "-")
+	switch {
+	case number == "", number == "-0":
+		return -1
+	case !whole && (strings.ContainsAny(digits, "eE") || strings.HasSuffix(digits, "0") || strings.HasPrefix(digits, "0.0000")):
+		return -1
+	case len(digits) > safeDigits && !isShortestDouble(number):
+		return -1
+	}
+	return s.Pos
+}
+
+// isShortestDouble reports whether a number without an exponent is how its double is printed, and in the range in which
+// doubles have every integer.
+func isShortestDouble(number string) bool {
+	f, err := strconv.ParseFloat(number, 64)
+	var buffer [32]byte
+	return err == nil && math.Abs(f) < 1<<53 && string(strconv.AppendFloat(buffer[:0], f, 'f', -1, 64)) == number
+}
+
+// survivesTools reports whether a key or value is shown in a way that JSON tools pass on unchanged (invariant 5).
+// Some tools add spaces or sort members. That is harmless in a value, but makes a key another key.
+func (w *Writer) survivesTools(shown []byte, isKey bool) bool {
+	if isKey && jsonscan.StartsContainer(shown) {
+		return false
+	}
+	return w.verbatim.End(view(shown), 0, toolRules) == len(shown)
+}
