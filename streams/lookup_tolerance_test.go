@@ -116,9 +116,9 @@ func TestRowsThatAreTakenEarlyDoNotMakeAPunctuatorRunEarly(t *testing.T) {
 		}).To(streams.NewTopic("out", text, text))
 		var input []timedInput
 		for second := range 7 {
-			input = append(input, timedInput{"events", "k", "e", 1000 * second}, timedInput{"rows", "k", "v", 1000*second + 500})
+			input = append(input, timedInput{"events", fmt.Sprint(second), "e", 1000 * second}, timedInput{"rows", fmt.Sprint(second), "v", 1000*second + 2500})
 		}
-		got := r.backlog(t, streamstest.Schedule{Partitions: 1, Seed: seed}, nil, append(input, timedInput{"rows", "k", "v", 8500})...)
+		got := r.backlog(t, streamstest.Schedule{Partitions: 1, Seed: seed}, nil, input...)
 		if want := []string{"0:1", "2:3", "4:5", "6:7", "8:7"}; !slices.Equal(got, want) {
 			t.Fatalf("seed %d: got %q, want %q", seed, got, want)
 		}

@@ -104,6 +104,10 @@ func (c *tableCache) open(t *task.Task, spec *task.StoreSpec, values cachedValue
 		c.filter = newWindowFilter(layout)
 	}
 	c.account = t.AddCache(spec, c)
+	c.store.Cached = func(key []byte) (present, known bool) {
+		e := c.entry(key)
+		return e.present, e.known
+	}
 }
 
 // contains reports whether a value of type t has a part of one of the kinds.

@@ -27,6 +27,7 @@
 //	sending.go    the order in which a live record and a row were sent
 //	skew.go       an estimate of the steady difference between the clocks of two inputs
 //	tolerance.go  the rows that a lookup behind a repartition finds, and taking them ahead of it
+//	buffered_keys.go  which keys those rows have
 //	watermark.go  what is known about the writers of a repartition topic
 //	frontier.go   keeping clocks behind the watermark, and catching up
 //	clock.go      the event time of an operator

@@ -47,8 +47,11 @@ type Input struct {
 
 	upstream *upstream // nil unless the topic is awaited
 	tables   []table
-	// tied is nil unless the input's rows may be taken ahead of their lookups; see MayLead.
-	tied []*Input
+	// The following are set only if the input's rows may be taken ahead of their lookups; see MayLead.
+	tied   []*Input
+	hasRow func(key []byte) bool
+	keys   bufferedKeys
+
 	// tablesListed is the first offset that may have been written after the ends of the tables were listed.
 	tablesListed int64
 	arrivals     arrivals

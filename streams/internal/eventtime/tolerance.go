@@ -20,8 +20,10 @@ type Lookups struct {
 
 // MayLead notes that the rows of a table's input can be taken ahead of the records that look them up, together with
 // the records of the tied inputs. Those include the input itself, and have to stay in time order with each other.
-func (in *Input) MayLead(tied []*Input) {
+// hasRow reports true only if a lookup of a key would find a row now.
+func (in *Input) MayLead(tied []*Input, hasRow func(key []byte) bool) {
 	in.tied = tied
+	in.hasRow = hasRow
 	in.task.leading = append(in.task.leading, in)
 }
 
@@ -61,7 +63,7 @@ func (in *Input) follows(rows *Input) bool {
 func (in *Input) laterRows() *Input {
 	for _, tb := range in.tables {
 		if !tb.decoded || !in.follows(tb.Input) || tb.headTime-in.headTime > in.task.config.Lookups.ToleranceMs ||
-			tb.records[0].Offset >= tb.listedEnd || tb.deletesVisibly(in) {
+			tb.records[0].Offset >= tb.listedEnd || !tb.mayCreateRowOf(in) || tb.deletesVisibly(in) {
 			continue
 		}
 		first := tb.Input
@@ -75,6 +77,17 @@ func (in *Input) laterRows() *Input {
 		}
 	}
 	return nil
+}
+
+// mayCreateRowOf reports whether the key of a stream's first record may lack a row, and get one within the tolerance.
+// Only then are rows taken early, since each of those bypasses the cache and saves the row that it replaces.
+func (tb table) mayCreateRowOf(stream *Input) bool {
+	key := stream.records[0].Key
+	first := tb.records[0].Timestamp.UnixMilli()
+	last := tb.records[len(tb.records)-1].Timestamp.UnixMilli()
+	// The event times of the other rows are not known yet. They are their timestamps if that holds for the first.
+	allBuffered := tb.position >= tb.listedEnd || (first == tb.headTime && last-stream.headTime > tb.task.config.Lookups.ToleranceMs)
+	return (!allBuffered || tb.keys.mayHave(tb.records, key)) && !tb.hasRow(key)
 }
 
 // deletesVisibly reports whether the first row is a deletion that a lookup by the first record of a stream would not

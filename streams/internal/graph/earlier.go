@@ -15,12 +15,14 @@ func KeepEarlier(stream, table *Node) bool {
 	if !stream.repartitioned() {
 		return false
 	}
+	filtered := slices.ContainsFunc(table.Upstream(), func(n *Node) bool { return n.Kind == "filter-table" })
 	for _, writer := range table.Upstream() {
 		before := writer.Upstream()[1:]
 		if len(writer.Stores) != 1 || writer.Kind == "process" || slices.ContainsFunc(before, reorders) {
 			continue
 		}
 		store := writer.Stores[0]
+		store.Filtered = store.Filtered || filtered
 		if !store.Timestamped || store.Retention > 0 || store.Global || store.KeepsEarlier {
 			continue
 		}

@@ -94,6 +94,27 @@ func (s *Store) Earlier(key []byte, timeMs int64) (local []byte, untilMs int64, 
 	return local, untilMs, s.Check(err) && replaced
 }
 
+// hasRow reports whether every lookup in the tables of a source finds a row for a key.
+func (t *Task) hasRow(source *Source, key []byte) bool {
+	for _, s := range t.keepingEarlier {
+		if slices.Contains(source.Updates, s.spec) && (s.spec.Filtered || !s.has(key)) {
+			return false
+		}
+	}
+	return true
+}
+
+// has runs between two units, so it leaves an error to the lookup that follows.
+func (s *Store) has(key []byte) bool {
+	if s.Cached != nil {
+		if present, known := s.Cached(key); known {
+			return present
+		}
+	}
+	value, err := s.Layout.Get(key)
+	return value != nil && err == nil
+}
+
 // expireEarlier deletes the saved values that no record can need any more.
 func (t *Task) expireEarlier() {
 	for _, s := range t.keepingEarlier {

@@ -34,6 +34,8 @@ type StoreSpec struct {
 	Timestamped bool
 	// KeepsEarlier is true for a table that is looked up by records that arrive out of order. See earlier.go.
 	KeepsEarlier bool
+	// Filtered is true if such a lookup reads the table through a filter, and so can miss a key that it has.
+	Filtered bool
 	// IgnoresWatermark is true if the clocks of the store's operator do not wait for the watermark. Its retention does.
 	IgnoresWatermark bool
 	// AnyOrder is true if the application accepts the results of any order of records.
@@ -120,6 +122,8 @@ type Store struct {
 	Changelog *Output
 	// CacheReads and CacheMisses are counted by the store's cache, if it has one.
 	CacheReads, CacheMisses int64
+	// Cached is set by that cache. It reports whether a key has a value, if the cache knows.
+	Cached func(key []byte) (present, known bool)
 
 	task  *Task
 	spec  *StoreSpec
