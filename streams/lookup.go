@@ -7,7 +7,7 @@ import (
 	"barnabas/streams/internal/task"
 )
 
-// Lookup joins each record of a stream with the table's value of its key. Behind a repartition that is the row of
+// Lookup joins each record of a stream with the table's value of its key. After a repartition that is the row of
 // the record's time, or if the key had none, its first later row within lookup.tolerance.ms. Without a repartition,
 // records and rows meet in the order of Kafka Streams. "Lookups" in docs/streams/joins.md has the rules. A table with the
 // option Versioned gives only the row of the record's time. how is Inner or Left. Records with a null value are dropped.

@@ -18,7 +18,7 @@ type timedInput struct {
 	ms                int
 }
 
-// lookupRig has the parts of a topology that looks up the topic rows behind a repartition.
+// lookupRig has the parts of a topology that looks up the topic rows after a repartition.
 type lookupRig struct {
 	b       *streams.Builder
 	rekeyed streams.Keyed[string, string]

@@ -59,8 +59,13 @@ func TestNewAndTheDescriptionNameEachOperatorThatDependsOnOrder(t *testing.T) {
 		}},
 		"windows that wait for them":  {build: func(_ *streams.Builder, l, r keyed) { countUnmatched(l, r, streams.Left, 4*time.Second) }},
 		"windows after an inner join": {build: func(_ *streams.Builder, l, r keyed) { countUnmatched(l, r, streams.Inner, time.Second) }},
-		"a table behind another": {want: "(store copy)", remedy: "Versioned", build: func(_ *streams.Builder, l, r keyed) {
+		"a table behind another": {build: func(_ *streams.Builder, l, r keyed) {
 			lookup(rekey("r", l), r.ToTable("rows").Materialize("copy", text))
+		}},
+		"a table of the results of a lookup": {want: "(store copy)", remedy: "Versioned", build: func(_ *streams.Builder, l, r keyed) {
+			pairs := streams.Lookup(r, r.ToTable("rows"), streams.Inner)
+			values := streams.MapValues(pairs, func(p streams.Record[string, streams.Pair[string, string]]) (string, error) { return p.Value.Right, nil })
+			lookup(rekey("r", l), values.ByKey("same", text, text).ToTable("copy"))
 		}},
 		"a foreign-key join": {want: "lookup", remedy: "LookupWithGrace", build: func(b *streams.Builder, l, r keyed) {
 			joined := streams.JoinForeign("fk", l.ToTable("l"), r.ToTable("r"), streams.Inner, func(_, value string) (string, bool) { return value, true })

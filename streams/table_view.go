@@ -31,18 +31,20 @@ func lookupTimeOf(t *task.Task) *lookupTime {
 func rowAsOf[K, V any](t *task.Task, get getter[K, V]) func(key K, timestampMs int64) (V, bool) {
 	at := lookupTimeOf(t)
 	return func(key K, timestampMs int64) (V, bool) {
-		last := min(t.Time().LastTolerated(timestampMs), never-1)
-		for version := 0; ; version++ {
-			*at = lookupTime{timestampMs: timestampMs, nextUpdateMs: never}
-			row, _, found := get(key)
-			if found || at.nextUpdateMs > last {
-				return row, found
-			}
-			timestampMs = at.nextUpdateMs
-			if version == maxLaterVersions {
-				timestampMs = last
-			}
+		*at = lookupTime{timestampMs: timestampMs, nextUpdateMs: never}
+		row, _, found := get(key)
+		if found || at.nextUpdateMs == never {
+			return row, found
 		}
+		last := min(t.Time().LastTolerated(timestampMs), never-1)
+		for version := 0; !found && at.nextUpdateMs <= last; version++ {
+			*at = lookupTime{timestampMs: at.nextUpdateMs, nextUpdateMs: never}
+			if version == maxLaterVersions {
+				at.timestampMs = last
+			}
+			row, _, found = get(key)
+		}
+		return row, found
 	}
 }
 

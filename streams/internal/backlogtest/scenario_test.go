@@ -29,7 +29,7 @@ type scenario struct {
 	// punctuates is true if a task with a source has a stream-time punctuator, so that a filter comes too late.
 	punctuates bool
 	// tolerated has the results of a backlog with a slow producer that differ from those of its timestamps alone,
-	// because a lookup behind a repartition finds a later row.
+	// because a lookup after a repartition finds a later row.
 	tolerated  map[string]string
 	partitions int32 // 0 for 3
 }

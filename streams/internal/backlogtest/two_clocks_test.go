@@ -13,23 +13,39 @@ import (
 )
 
 // pricedOrders repartitions the orders of the topic left by their product, and writes "found ORDER PRICE".
-// derive makes the table from the topic right.
-func pricedOrders(derive func(rows streams.Keyed[string, string]) streams.Table[string, string]) *streams.Builder {
+func pricedOrders(table func(*streams.Builder) streams.Table[string, string]) *streams.Builder {
 	b := new(streams.Builder)
 	orders := rekey("by-product", hooks{}.from(b, "left").Stream)
-	emit("found", streams.Lookup(orders, derive(hooks{}.from(b, "right")), streams.Inner), func(r pair) string { return r.Value.Left + " " + r.Value.Right })
+	emit("found", streams.Lookup(orders, table(b), streams.Inner), func(r pair) string { return r.Value.Left + " " + r.Value.Right })
 	return b
 }
 
-var priceTables = []func(streams.Keyed[string, string]) streams.Table[string, string]{
-	func(rows streams.Keyed[string, string]) streams.Table[string, string] { return rows.ToTable("prices") },
-	func(rows streams.Keyed[string, string]) streams.Table[string, string] {
-		return streams.Aggregate("prices", rows, streams.Reduce(text, func(_, last string) string { return last }))
+// priceTables has the last price of each product in several ways. All but the first two pass it through two stores.
+var priceTables = []func(*streams.Builder) streams.Table[string, string]{
+	prices,
+	lastPrices,
+	func(b *streams.Builder) streams.Table[string, string] {
+		return prices(b).Filter(func(_, price string) bool { return price != "" }).Materialize("known", text)
+	},
+	func(b *streams.Builder) streams.Table[string, string] {
+		return lastPrices(b).Stream().ByKey("again", text, text).ToTable("copy")
+	},
+	func(b *streams.Builder) streams.Table[string, string] {
+		joined := streams.JoinTables(prices(b), hooks{}.from(b, "third").ToTable("changes"), streams.Left)
+		return streams.MapTable(joined, func(_ string, p streams.Pair[string, string]) string { return cmp.Or(p.Right, p.Left) }).Materialize("joined", text)
 	},
 }
 
+func prices(b *streams.Builder) streams.Table[string, string] {
+	return hooks{}.from(b, "right").ToTable("prices")
+}
+
+func lastPrices(b *streams.Builder) streams.Table[string, string] {
+	return streams.Aggregate("prices", hooks{}.from(b, "right"), streams.Reduce(text, func(_, last string) string { return last }))
+}
+
 // pricedInput gives each order a new product, whose first price is sent up to 100 ms before it and whose next one
-// 20 to 1,000 ms after it. The orders of a slow producer are named so.
+// 20 to 1,000 ms after it. Some of those are also in the topic third. The orders of a slow producer are named so.
 func (s *simulation) pricedInput(orders int, slowShare float64) (input []sending) {
 	between := func(least, most int) time.Duration {
 		return time.Duration(least+s.random.IntN(most-least+1)) * time.Millisecond
@@ -48,7 +64,11 @@ func (s *simulation) pricedInput(orders int, slowShare float64) (input []sending
 		} else {
 			send("left", fmt.Sprint("correct", n), product, now, 0)
 		}
-		send("right", product, "next", now.Add(between(20, []int{40, 1000}[s.random.IntN(2)])), 0)
+		changed := now.Add(between(20, []int{40, 1000}[s.random.IntN(2)]))
+		send("right", product, "next", changed.Add(between(0, 20)), 0)
+		if s.random.IntN(2) == 0 {
+			send("third", product, "next", changed, 0)
+		}
 	}
 	slices.SortStableFunc(input, func(a, b sending) int { return a.at.Compare(b.at) })
 	return input
@@ -88,19 +108,43 @@ func TestSchedulerJoinsEachOrderWithThePriceOfItsTimeAcrossRestartsWithTwoClocks
 	const orders = 40
 	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seeds, 600); seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			s := simulate(t, seed, pricedOrders(priceTables[seed%2]), 3, begin, nil)
+			s := simulate(t, seed, pricedOrders(priceTables[int(seed)%len(priceTables)]), 3, begin, nil)
 			check(t, s.Settle())
-			s.runInterrupted(s.pricedInput(orders, []float64{0, 0.5, 1}[seed/2%3]))
+			s.runInterrupted(s.pricedInput(orders, []float64{0, 0.5, 1}[seed%3]))
+			// The last table stores a join of two topics. If one is fetched late, it never has the version in between.
+			exact := int(seed)%len(priceTables) < len(priceTables)-1
 			joined := map[string]bool{}
 			for _, r := range s.out {
 				fields := strings.Fields(string(r.Value))
 				joined[fields[1]] = true
-				if strings.HasPrefix(fields[1], "correct") && fields[2] != "first" {
+				if exact && strings.HasPrefix(fields[1], "correct") && fields[2] != "first" {
 					t.Errorf("order %s has the price of its future", fields[1])
 				}
 			}
 			if len(joined) != orders || (s.exactlyOnce && len(s.out) != orders) {
 				t.Errorf("%d of %d orders are in %d results", len(joined), orders, len(s.out))
+			}
+		})
+	}
+}
+
+// The first table's cache must not hold a row back from the store that is looked up.
+func TestSchedulerFindsTheRowsOfATableThatIsMadeFromAnother(t *testing.T) {
+	const orders = 40
+	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seeds, 50); seed++ {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			b := new(streams.Builder)
+			emitPairs(streams.Lookup(hooks{}.from(b, "left"), priceTables[int(seed)%len(priceTables)](b), streams.Inner))
+			s := simulate(t, seed, b, 3, begin, client.Properties{"commit.interval.ms": "1000"})
+			for n := range orders {
+				key := fmt.Append(nil, "p", n)
+				check(t, s.Append(client.ProducerRecord{Topic: "right", Key: key, Value: []byte("price")}))
+				check(t, s.Append(client.ProducerRecord{Topic: "left", Key: key, Value: key}))
+				s.steps(int(seed%2) * s.random.IntN(40))
+			}
+			check(t, s.Settle())
+			if len(s.out) != orders {
+				t.Errorf("%d of %d orders have found their price", len(s.out), orders)
 			}
 		})
 	}

@@ -15,7 +15,7 @@
 //     In live input, a row that was sent before it is taken first, whatever its timestamp.
 //  5. A timestamp counts only if its record reaches an operator that depends on time.
 //  6. Idle time does not take a clock past the wall clock.
-//  7. A lookup behind a repartition gets the row of its record's time, or else its key's first later row within
+//  7. A lookup after a repartition gets the row of its record's time, or else its key's first later row within
 //     the tolerance, whether its input is live or a backlog.
 //
 // Files of Task:
@@ -26,7 +26,7 @@
 //	live.go       when records have arrived, and whether the input is live
 //	sending.go    the order in which a live record and a row were sent
 //	skew.go       an estimate of the steady difference between the clocks of two inputs
-//	tolerance.go  the rows that a lookup behind a repartition finds, and taking them ahead of it
+//	tolerance.go  the rows that a lookup after a repartition finds, and taking them ahead of it
 //	buffered_keys.go  which keys those rows have
 //	watermark.go  what is known about the writers of a repartition topic
 //	frontier.go   keeping clocks behind the watermark, and catching up

@@ -17,7 +17,7 @@ type TaskConfig struct {
 	Levels int
 	// Versioned is true if the task has a versioned store.
 	Versioned bool
-	// KeepsEarlier is true if a table keeps its replaced rows for lookups behind a repartition.
+	// KeepsEarlier is true if a table keeps its replaced rows for lookups after a repartition.
 	KeepsEarlier bool
 	Lookups      Lookups
 	// IgnoreLag makes the task go on while an input has records that are not fetched yet.

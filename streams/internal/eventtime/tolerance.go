@@ -5,12 +5,12 @@ import (
 	"slices"
 )
 
-// A lookup behind a repartition gets the row of its record's time. But a record whose producer's clock is slow
+// A lookup after a repartition gets the row of its record's time. But a record whose producer's clock is slow
 // looks older than a row that was written for it. So if the key has no row at that time, the lookup takes the
 // key's first later row within a tolerance (invariant 7). A table keeps the rows that later ones replace, so the
 // task can apply those later rows before the record.
 
-// Lookups says which rows a lookup behind a repartition finds.
+// Lookups says which rows a lookup after a repartition finds.
 type Lookups struct {
 	// ToleranceMs is how much later than its record the first row of a key may be. With 0, no later row counts.
 	ToleranceMs int64
@@ -45,12 +45,15 @@ func (in *Input) mayHaveOvertaken() bool {
 }
 
 // LastTolerated returns the greatest timestamp of a later row that a record may find if its key has no row. In live
-// input every row that has arrived is about as old as the record, whatever the clocks say.
+// input every row that has arrived is about as old as the record, whatever the clocks say. A record behind the watermark
+// was sent no earlier than that.
 func (t *Task) LastTolerated(timestampMs int64) int64 {
-	if t.liveness.live && t.config.Lookups.ToleranceMs > 0 {
+	tolerance := t.config.Lookups.ToleranceMs
+	if t.liveness.live && tolerance > 0 {
 		return math.MaxInt64
 	}
-	return timestampMs + min(t.config.Lookups.ToleranceMs, math.MaxInt64-timestampMs)
+	sentMs := max(timestampMs, t.watermark(0, nil))
+	return sentMs + min(tolerance, math.MaxInt64-sentMs)
 }
 
 // follows reports whether a table's rows can be taken ahead of the input's records.

@@ -9,8 +9,8 @@ import (
 // KeepEarlier prepares the stores of a table for lookups by a stream that comes from a repartition topic,
 // and so out of order. It reports whether the stream does.
 //
-// It leaves out a store that is behind a repartition or another store itself. Its updates are not in time
-// order, so ignoring the later ones could hide an earlier one.
+// It leaves out a store that is after a repartition, or after an operator that holds records back. Its updates are
+// not in time order, so ignoring the later ones could hide an earlier one.
 func KeepEarlier(stream, table *Node) bool {
 	if !stream.repartitioned() {
 		return false
@@ -23,7 +23,7 @@ func KeepEarlier(stream, table *Node) bool {
 		}
 		store := writer.Stores[0]
 		store.Filtered = store.Filtered || filtered
-		if !store.Timestamped || store.Retention > 0 || store.Global || store.KeepsEarlier {
+		if !canKeepEarlier(store) || store.KeepsEarlier {
 			continue
 		}
 		store.KeepsEarlier = true
@@ -36,8 +36,12 @@ func KeepEarlier(stream, table *Node) bool {
 	return true
 }
 
-// reorders reports whether a node may pass records on in another order than that of a user's topic.
+func canKeepEarlier(s *task.StoreSpec) bool { return s.Timestamped && s.Retention == 0 && !s.Global }
+
+// reorders reports whether a node may pass records on in another order than that of a user's topic. A table that keeps
+// its earlier rows does not, since it passes each update past the watermark on at once.
 func reorders(n *Node) bool {
-	owned := func(s *task.StoreSpec) bool { return !s.Global }
-	return (n.Source != nil && n.Source.Topic.Internal) || slices.ContainsFunc(n.Stores, owned)
+	isTable := slices.Contains([]string{"table", "aggregate", "materialize", "join-tables"}, n.Kind)
+	holdsBack := func(s *task.StoreSpec) bool { return !s.Global && (!isTable || !canKeepEarlier(s)) }
+	return (n.Source != nil && n.Source.Topic.Internal) || slices.ContainsFunc(n.Stores, holdsBack)
 }

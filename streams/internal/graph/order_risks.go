@@ -121,8 +121,8 @@ func (t *Topology) lookupRisk(n *Node) (cause, remedy string) {
 		return "the rows of its table can be written after the records that need them, so it can miss a row",
 			"use LookupWithGrace and a table with the option Versioned, or look up the tables from which it is made"
 	case slices.ContainsFunc(n.Stores, func(s *task.StoreSpec) bool { return mayNeedOrder(s) && !s.Versioned && !s.KeepsEarlier }):
-		return "its table is not in time order with its records, so in a backlog, or if clocks disagree, it can find an older or a newer row",
-			"make the table with ToTable and the option Versioned, or give it the option AnyOrder if any row of a key will do"
+		return "its table is not in time order with its records, so in a backlog, or if clocks disagree, it can find an older row, a newer one or none",
+			"if the clocks agree, make the table with ToTable and the option Versioned, or give it the option AnyOrder if any row of a key will do"
 	}
 	return "", ""
 }

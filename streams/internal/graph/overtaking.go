@@ -14,14 +14,16 @@ func (s *Subtopology) findFlushes() {
 		if len(n.Parents) < 2 || (!atOnce && !n.LooksUp && n.Kind != "respond") {
 			continue
 		}
-		// A lookup drops nothing, so it needs no more than live input would give it.
+		// A row may overtake the cached records of a lookup's stream by as much as in live input.
 		atOnce = atOnce && !n.LooksUp
 		for i, cached := range n.Parents {
 			others := slices.Delete(slices.Clone(n.Parents), i, i+1)
 			for _, store := range storesBefore(cached) {
-				// A lookup reads its table through the cache.
-				if !n.LooksUp || i == 0 || !slices.Contains(n.Stores, store) {
+				switch {
+				case !n.LooksUp || i == 0:
 					addFlush(others, task.Flush{Store: store, AtOnce: atOnce})
+				case !slices.Contains(n.Stores, store): // A lookup reads its own stores through their caches.
+					addFlush(others, task.Flush{Store: store, Always: true})
 				}
 			}
 		}

@@ -31,11 +31,15 @@ func (t *Task) updatesAhead(q *queue, s *Store) bool {
 }
 
 // cacheInTheWay returns a cache that must be flushed before the head of q is processed, or nil. Its updates
-// have to be in the store before one past the watermark replaces them.
+// have to be in the store before one past the watermark replaces them. That includes the caches that q does not
+// update, since a join of two tables passes their updates on to one store.
 func (t *Task) cacheInTheWay(q *queue) *cacheHandle {
+	if !slices.ContainsFunc(t.keepingEarlier, func(s *Store) bool { return t.updatesAhead(q, s) }) {
+		return nil
+	}
 	for _, s := range t.keepingEarlier {
 		cache := t.caches[slices.Index(t.plan.Stores, s.spec)]
-		if cache != nil && cache.account.dirty > 0 && t.updatesAhead(q, s) {
+		if cache != nil && cache.account.dirty > 0 {
 			return cache
 		}
 	}

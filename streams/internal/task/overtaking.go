@@ -11,6 +11,8 @@ type Flush struct {
 	// AtOnce is true if no later record may overtake them, because a window would close. Otherwise a
 	// record may be later by a commit interval, as in live input.
 	AtOnce bool
+	// Always is true if no record at all may overtake them, because it looks up a store that they have not reached.
+	Always bool
 }
 
 // overtakenCache returns the first cache that must be flushed before the head of q is processed, or nil.
@@ -19,11 +21,13 @@ func (t *Task) overtakenCache(q *queue, headTime int64) *cacheHandle {
 		return nil
 	}
 	for i, cache := range t.caches {
-		if cache == nil || cache.account.dirty == 0 || headTime <= cache.since {
+		if cache == nil || cache.account.dirty == 0 {
 			continue
 		}
+		later := headTime > cache.since
 		old := headTime-cache.since > t.config.CommitInterval.Milliseconds()
-		if slices.ContainsFunc(q.source.Flushes, func(f Flush) bool { return f.Store == t.plan.Stores[i] && (f.AtOnce || old) }) {
+		due := func(f Flush) bool { return f.Store == t.plan.Stores[i] && (f.Always || (f.AtOnce && later) || old) }
+		if slices.ContainsFunc(q.source.Flushes, due) {
 			return cache
 		}
 	}
