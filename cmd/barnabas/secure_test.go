@@ -77,6 +77,27 @@ func TestSecureClusterStartsWithThePrintedCommands(t *testing.T) {
 	}
 }
 
+func TestTheProfileOfASecureDevClusterReachesItsRegistry(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	dev, _ := startDev(t, dir, "--port", "0", "--nodes", "1", "--secure")
+	environ := []string{"BARNABAS_CONFIG_DIR=" + t.TempDir()}
+	must(t, os.WriteFile(dir+"/note.avsc", []byte(`"string"`), 0o600))
+	must(t, os.WriteFile(dir+"/notes", []byte(`"hello"`), 0o600))
+	for _, step := range []struct{ line, want string }{
+		{line: dev.await(t, `barnabas (profile create .* --use)\n`)[1], want: "The current profile is dev"},
+		{line: "topic create t", want: "created"},
+		{line: "schema register t-value " + dir + "/note.avsc", want: "version 1"},
+		{line: "schema list", want: "t-value"},
+		{line: "produce t " + dir + "/notes"},
+		{line: "consume t -o json", want: `"avro"`},
+	} {
+		if p := startProgram(t, environ, strings.Fields(step.line)...); p.exitCode(t) != 0 || !strings.Contains(p.String(), step.want) {
+			t.Fatalf("%s:\n%s", step.line, p)
+		}
+	}
+}
+
 func TestSecureDevClusterRunsItsServicesAndResumes(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -11,7 +11,7 @@
 //	node-N/data-M/             the node's log directories
 //	remote/                    with --tiered, the store of tiered topics
 //	backup/                    with --backup, the store of the backup
-//	security/                  with --secure, the files of package secure
+//	security/                  with --secure, the files of package secure; profile.properties is rewritten at every start
 //	demo.properties            with --demo, how its connectors reach the registry; rewritten at every start
 //	NAME.log                   the log of each service
 //

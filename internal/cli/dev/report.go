@@ -42,25 +42,12 @@ func (s *supervisor) reportReady() {
 	}
 	printf(s.out, "  try        barnabas topic create hello -b %s%s\n", address(c.clientPort(1)), login)
 	if c.secure || c.port != defaultPort {
-		printf(s.out, "  profile    barnabas profile create dev -b %s%s --use\n", servers, s.profileOptions())
+		printf(s.out, "  profile    barnabas profile create dev %s --use\n", s.profileOptions(servers))
 	}
 	if c.backup {
 		printf(s.out, "  restore    barnabas cluster restore --bootstrap-server %s%s --from %s --topic hello\n", address(c.clientPort(1)), login, c.backupURL())
 	}
 	printf(s.out, "\nA node that is killed is restarted. Ctrl-C stops the cluster.\n")
-}
-
-// profileOptions returns what a profile of the cluster needs beside its brokers.
-func (s *supervisor) profileOptions() (options string) {
-	for _, service := range s.services {
-		if service.name == "schema-registry" && service.url != "" {
-			options += " --registry " + service.url
-		}
-	}
-	if s.cluster.secure {
-		options += " --user admin --ca " + s.cluster.security().File(secure.TrustFile)
-	}
-	return options
 }
 
 func (s *supervisor) reportSlowStart() {

@@ -110,6 +110,7 @@ func (s *supervisor) handle(e event) error {
 			if s.startServices != nil {
 				s.services = s.startServices()
 			}
+			s.writeProfileFile()
 			s.reportReady()
 		}
 	}

@@ -5,6 +5,7 @@
 //
 //	secure.go     the command line, and the configuration of nodes
 //	files.go      the certificates, the administrator, and the settings that use them
+//	profile.go    the file from which a profile of barnabas dev --secure is made
 //	commands.go   the command lines of the subcommands, which work on an existing directory
 //	inventory.go  the certificates and authorities of such a directory
 //	add.go        add-node and add-client
