@@ -213,3 +213,20 @@ func TestOnlyTheLocalClusterHasADefaultRegistry(t *testing.T) {
 		}
 	}
 }
+
+func TestAGuessedRegistryGetsNoKeyOfAProfile(t *testing.T) {
+	isolate(t)
+	const login = "basic.auth.user.info"
+	saved := map[string]string{ServersKey: DefaultServers, "client.id": "mine", login: "alice:secret", "schema.registry.bearer.auth.token": "secret"}
+	if err := Save(&Profile{Name: "local", Properties: saved}); err != nil {
+		t.Fatal(err)
+	}
+	for _, overrides := range []map[string]string{{}, {login: "bob:typed"}} {
+		want := map[string]string{ServersKey: DefaultServers, "client.id": "mine", RegistryKey: DefaultRegistry}
+		maps.Copy(want, overrides)
+		c, err := Resolve("local", overrides)
+		if err != nil || !maps.Equal(c.Properties, want) || !c.WithheldRegistryKeys {
+			t.Errorf("with %v: %+v, %v", overrides, c, err)
+		}
+	}
+}

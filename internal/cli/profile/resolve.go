@@ -22,6 +22,9 @@ type Cluster struct {
 	IsDefault bool
 	// GuessedRegistry is set if nothing named the registry, which is that of barnabas dev.
 	GuessedRegistry bool
+	// WithheldRegistryKeys is set if the profile has a login or certificates for a registry that it
+	// does not name. Any program can listen at the guessed address, so Properties lacks them.
+	WithheldRegistryKeys bool
 }
 
 // IsLocal reports whether one of the addresses is that of barnabas dev.
@@ -54,7 +57,7 @@ func Chosen(flag string) (name, source string, err error) {
 
 // Resolve combines the chosen profile with the properties of a command line, which take
 // precedence. Brokers that are not the profile's get nothing of it, and another registry gets none
-// of its registry's keys.
+// of its registry's keys. Neither does a guessed one.
 func Resolve(flag string, overrides map[string]string) (*Cluster, error) {
 	name, source, err := Chosen(flag)
 	if err != nil {
@@ -85,10 +88,21 @@ func Resolve(flag string, overrides map[string]string) (*Cluster, error) {
 		return nil, err
 	}
 	if _, ok := c.Properties[RegistryKey]; !ok && c.IsLocal() {
-		c.GuessedRegistry = true
-		c.Properties[RegistryKey] = DefaultRegistry
+		c.guessRegistry(overrides)
 	}
 	return c, nil
+}
+
+// guessRegistry chooses the registry of barnabas dev, with only those of its keys that the command line has.
+func (c *Cluster) guessRegistry(overrides map[string]string) {
+	for key := range c.Properties {
+		if _, isGiven := overrides[key]; isRegistryKey(key) && !isGiven {
+			delete(c.Properties, key)
+			c.WithheldRegistryKeys = true
+		}
+	}
+	c.GuessedRegistry = true
+	c.Properties[RegistryKey] = DefaultRegistry
 }
 
 // override sets the properties of a command line. It changes the map.

@@ -2,18 +2,13 @@ package short
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"strings"
 
 	"barnabas/internal/cli/profile"
 	"barnabas/internal/cli/tool"
-	"barnabas/internal/formats/registryclient"
 )
-
-// ErrNoRegistry is wrapped by the error for a cluster whose schema registry is not known.
-var ErrNoRegistry = errors.New("no schema registry is configured")
 
 // Cluster returns the cluster that the command line selects.
 func (c *Call) Cluster() (*profile.Cluster, error) {
@@ -111,33 +106,6 @@ func (c *Call) Admin() (*tool.Admin, error) {
 	}
 	c.admin = admin
 	return admin, nil
-}
-
-// RegistryConfig says how to reach the cluster's schema registry.
-func (c *Call) RegistryConfig() (registryclient.Config, error) {
-	cluster, err := c.Cluster()
-	if err != nil {
-		return registryclient.Config{}, err
-	}
-	if cluster.Properties[profile.RegistryKey] == "" {
-		err := WithExit(ExitUsage, fmt.Errorf("%w for %s", ErrNoRegistry, cluster))
-		return registryclient.Config{}, tool.WithHint(err, "Add --registry URL, or set %s in a profile.", profile.RegistryKey)
-	}
-	config, err := registryclient.ReadConfig(func(key string) string { return cluster.Properties[key] })
-	return config, WithExit(ExitUsage, err)
-}
-
-// Registry returns a client of the schema registry, which is closed when the command ends. It
-// opens no connection yet.
-func (c *Call) Registry() (*registryclient.Client, error) {
-	if c.registry == nil {
-		config, err := c.RegistryConfig()
-		if err != nil {
-			return nil, err
-		}
-		c.registry = registryclient.New(config)
-	}
-	return c.registry, nil
 }
 
 func (c *Call) close() {

@@ -10,8 +10,8 @@
 //	run.go       from a command line to an exit code
 //	parse.go     options and arguments
 //	call.go      Call: the values of one command line
-//	connect.go   the cluster and its registry
-//	optional_registry.go  the registry of a command that also works without one
+//	connect.go   the cluster
+//	registry.go  its schema registry, and when a guessed address counts
 //	output.go    tables and JSON
 //	results.go   the outcome of a change; several tables
 //	list_option.go  options whose values are separated by commas

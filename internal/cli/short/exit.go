@@ -66,14 +66,14 @@ func (c *Call) report(path string, err error) int {
 		}
 		interrupted := c.Context.Err() != nil && errors.Is(part, context.Canceled)
 		if !interrupted && !errors.Is(part, syscall.EPIPE) {
-			c.Errorf("%s: %s\n", path, tool.Message(describe(part)))
+			c.Errorf("%s: %s\n", path, tool.Message(c.withRegistryAddress(describe(part))))
 		}
 	}
 	if e, ok := errors.AsType[*exitError](err); ok && e.showHelp {
 		c.PrintHint(err)
 		c.Errorf("See %s --help.\n", path)
 	} else if c.Context.Err() == nil {
-		c.PrintHint(withShortHint(describe(parts[0])))
+		c.PrintHint(withShortHint(c.withLoginHint(describe(parts[0]))))
 	}
 	return exit
 }
@@ -129,12 +129,9 @@ func exitCode(err error) int {
 // short command serves.
 func withShortHint(err error) error {
 	untrusted := strings.Contains(err.Error(), x509.UnknownAuthorityError{}.Error()) // the registry's client keeps only the text
-	refusal, isRegistry := errors.AsType[*registryclient.Error](err)
 	switch {
 	case untrusted:
 		return tool.WithHint(err, "profile create --ca FILE names the certificates to trust. Its keys are ssl.truststore.location and schema.registry.ssl.truststore.location.")
-	case isRegistry && refusal.Status == http.StatusUnauthorized:
-		return tool.WithHint(err, "The registry's login is basic.auth.user.info=USER:PASSWORD, in the profile or with -X.")
 	case tool.HasOwnHint(err):
 		return err
 	}

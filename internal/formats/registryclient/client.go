@@ -6,6 +6,7 @@
 //	client.go     Client: schemas by id, GUID, version and text
 //	cache.go      the bounded cache
 //	config.go     URLs, credentials and TLS
+//	probe.go      whether a registry is at an address
 //	selection.go  how a producer chooses its schema id
 //	subjects.go   listing, describing and checking, without the cache
 //	transport.go  requests, retries and errors
@@ -95,6 +96,9 @@ func New(c Config) *Client {
 // AuthorizeWith makes authorize add credentials that change over time to each request. Call it before
 // the first request.
 func (c *Client) AuthorizeWith(authorize func(*http.Request) error) { c.authorize = authorize }
+
+// Address returns the registry's URLs for a message, separated by commas. They hold no credentials.
+func (c *Client) Address() string { return strings.Join(c.config.URLs, ",") }
 
 // Close closes idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }

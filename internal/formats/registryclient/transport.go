@@ -64,7 +64,7 @@ func (c *Client) call(ctx context.Context, method, path string, body, response a
 		}
 		at := (first + attempt) % n
 		err = c.callOne(ctx, method, c.config.URLs[at]+path, encoded, response)
-		if refusal, ok := errors.AsType[*Error](err); err == nil || (ok && refusal.Status < 500 && refusal.Status != 408 && refusal.Status != 429) {
+		if refusal, ok := errors.AsType[*Error](err); err == nil || (ok && !isTemporary(refusal.Status)) {
 			c.preferred.Store(int32(at))
 			return err
 		}
@@ -73,6 +73,11 @@ func (c *Client) call(ctx context.Context, method, path string, body, response a
 		return fmt.Errorf("%w: %w", ErrUnavailable, ctx.Err())
 	}
 	return fmt.Errorf("%w: %s", ErrUnavailable, err.Error())
+}
+
+// isTemporary reports whether a later request may get another status.
+func isTemporary(status int) bool {
+	return status >= http.StatusInternalServerError || status == http.StatusRequestTimeout || status == http.StatusTooManyRequests
 }
 
 func (c *Client) callOne(ctx context.Context, method, url string, body []byte, response any) error {
