@@ -1,4 +1,5 @@
-// Package acl is the command "barnabas acl". scope.go reads the options that its subcommands share.
+// Package acl is the command "barnabas acl". scope.go reads the options that its subcommands share,
+// and doubts.go finds what in them matches nothing.
 package acl
 
 import (
@@ -35,7 +36,7 @@ func Command() short.Command {
 		}, {
 			Name:  "create",
 			About: "allow or deny operations on resources",
-			Help:  "It creates an ACL for each combination of principal, resource, operation and host. " + principalHelp,
+			Help:  "It creates an ACL for each combination of principal, resource, operation and host, and warns of a name that matches nothing. " + principalHelp,
 			Examples: []string{"barnabas acl create alice --allow read,describe --topic orders",
 				"barnabas acl create billing --consumer --topic orders --group billing", "barnabas acl create shop --producer --topic shop- --prefixed"},
 			Args:    []short.Arg{{Name: "PRINCIPAL", Many: true}},
@@ -90,7 +91,19 @@ func create(c *short.Call) error {
 	if err := admin.CreateACLs(c.Context, acls...); err != nil {
 		return explain(err)
 	}
-	return printACLs(c, acls)
+	err = printACLs(c, acls)
+	warnOfDoubts(c, s.doubts())
+	return err
+}
+
+// warnOfDoubts follows the table, so that a long one does not push the warnings off the screen.
+func warnOfDoubts(c *short.Call, doubts []string) {
+	for _, doubt := range doubts {
+		c.Warnf("%s", doubt)
+	}
+	if len(doubts) > 0 {
+		c.Warnf("The ACLs were created as written. barnabas acl delete with the same arguments removes them.")
+	}
 }
 
 // remove deletes exactly the ACLs that it has shown, and not one that is created while it asks.
