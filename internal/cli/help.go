@@ -26,9 +26,8 @@ func overview() string {
   cluster  rebalance, drain a broker, back up and restore
 
 barnabas help COMMAND  shows the options of a command.
-barnabas help all      lists the services, shell completion and Kafka's tools,
-                       such as topics, configs and console-producer.
-barnabas manual        prints the manual.
+barnabas help all      lists the services, shell completion and Kafka's tools.
+barnabas manual WORD   finds a page of the manual; without WORD, lists them.
 `)
 	return text.String()
 }

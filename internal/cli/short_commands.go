@@ -5,6 +5,7 @@ import (
 
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/short/acl"
+	"barnabas/internal/cli/short/broker"
 	"barnabas/internal/cli/short/consume"
 	"barnabas/internal/cli/short/group"
 	"barnabas/internal/cli/short/produce"
@@ -25,6 +26,7 @@ func shortCommands() []short.Command {
 		schema.Command(),
 		user.Command(),
 		acl.Command(),
+		broker.Command(),
 		profiles.Command(),
 	}
 }

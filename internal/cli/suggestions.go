@@ -52,6 +52,10 @@ func suggestInstead(name string, args []string) string {
 	switch name {
 	case "topic": // rpk has these below topic
 		return map[string]string{"consume": "consume", "produce": "produce", "add-partitions": "topic alter"}[first]
+	case "cluster": // rpk, kafkactl and others list the brokers with these words
+		if slices.Contains([]string{"info", "metadata", "describe", "status", "brokers"}, first) {
+			return "broker list"
+		}
 	case "schema-registry":
 		if _, err := os.Stat(first); err != nil && !strings.ContainsAny(first, `-./\`) {
 			return nearestSubcommand("schema", first)

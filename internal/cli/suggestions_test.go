@@ -21,10 +21,13 @@ func TestAMistypedCommandSuggestsTheRightOne(t *testing.T) {
 		"acls list":               "acl list",
 		"schema-registry list":    "schema list",
 		"cluster rebalanse":       "cluster rebalance",
+		"cluster info":            "broker list",
+		"brokers":                 "broker",
 		"connect lsit":            "connect list",
 	} {
 		stdout, stderr, exit := call(strings.Fields("barnabas " + line)...)
-		if exit == 0 || stdout != "" || !strings.Contains(stderr, "Did you mean: barnabas "+want+"\n") || strings.Contains(stderr, "Description") {
+		if exit == 0 || stdout != "" || !strings.Contains(stderr, "Did you mean: barnabas "+want+"\n") || strings.Contains(stderr, "Description") ||
+			(want == "broker list" && strings.Contains(stderr, "usage")) {
 			t.Errorf("%s: exit %d\n%s", line, exit, stderr)
 		}
 	}

@@ -112,7 +112,7 @@ func exitCode(err error) int {
 		switch {
 		case e.Code/100 == http.StatusNotFound: // a plain 404 means that the URL is wrong
 			return ExitNotFound
-		case e.Status == http.StatusConflict:
+		case e.Status == http.StatusConflict, e.Code == registryclient.CodeReferenced:
 			return ExitConflict
 		}
 	}

@@ -27,6 +27,19 @@ func (c *Call) Confirm(action string, details ...string) error {
 	return c.ConfirmLocal(fmt.Sprintf("%s on %s", action, cluster), details...)
 }
 
+// ConfirmInRegistry is Confirm for an action that changes the schema registry.
+func (c *Call) ConfirmInRegistry(action string, details ...string) error {
+	registry, err := c.Registry()
+	if err != nil {
+		return err
+	}
+	action += " in the registry " + registry.Address()
+	if c.cluster.Name != "" {
+		action += " (profile " + c.cluster.Name + ")"
+	}
+	return c.ConfirmLocal(action, details...)
+}
+
 // ConfirmLocal is Confirm for an action that changes no cluster.
 func (c *Call) ConfirmLocal(action string, details ...string) error {
 	end := "."

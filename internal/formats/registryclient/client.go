@@ -5,6 +5,7 @@
 //
 //	client.go     Client: schemas by id, GUID, version and text
 //	cache.go      the bounded cache
+//	changes.go    deletions and compatibility levels
 //	config.go     URLs, credentials and TLS
 //	probe.go      whether a registry is at an address
 //	selection.go  how a producer chooses its schema id
@@ -103,12 +104,14 @@ func (c *Client) Address() string { return strings.Join(c.config.URLs, ",") }
 // Close closes idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
-func subjectPath(subject string) string {
+func subjectPath(subject string) string { return "/subjects/" + escapeSubject(subject) }
+
+func escapeSubject(subject string) string {
 	// A subject of dots would otherwise be a relative path.
 	if strings.Trim(subject, ".") == "" {
-		return "/subjects/" + strings.Repeat("%2E", len(subject))
+		return strings.Repeat("%2E", len(subject))
 	}
-	return "/subjects/" + url.PathEscape(subject)
+	return url.PathEscape(subject)
 }
 
 // ByID returns the schema of an id. subject, which may be empty, selects the context.

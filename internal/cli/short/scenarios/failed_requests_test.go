@@ -13,6 +13,7 @@ import (
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/short/acl"
+	"barnabas/internal/cli/short/broker"
 	"barnabas/internal/cli/short/consume"
 	"barnabas/internal/cli/short/group"
 	"barnabas/internal/cli/short/produce"
@@ -54,6 +55,9 @@ var faultRows = []faultRow{{
 	name: "topic delete by pattern", line: "topic delete --regex NAME --if-exists --yes", before: sharedNode.createTopic,
 	state: sharedNode.topicState, want: "absent", fails: []string{"Metadata 1", "DeleteTopics 1"},
 }, {
+	name: "topic empty", line: "topic empty NAME --yes", before: sharedNode.createTopicWithRecord,
+	state: sharedNode.records, want: "", fails: []string{"DescribeConfigs 1", "ListOffsets 1", "ListOffsets 2", "DeleteRecords 1"},
+}, {
 	name: "group seek", line: "group seek NAME --shift-by 1 --yes", before: sharedNode.createGroup,
 	state: sharedNode.groupState, want: "input-0:2", fails: []string{"OffsetFetch 1", "ListOffsets 1", "ListOffsets 2", "OffsetCommit 1"},
 }, {
@@ -81,6 +85,15 @@ var faultRows = []faultRow{{
 	name: "schema register", line: "schema register NAME - --type avro", input: `"string"`,
 	state: sharedNode.versions, want: "[1]", fails: []string{"POST 1"},
 }, {
+	name: "schema delete of a version", line: "schema delete NAME --version latest --if-exists --yes", before: sharedNode.createSubject,
+	state: sharedNode.versions, want: "[1]", fails: []string{"GET 1", "DELETE 1"},
+}, {
+	name: "schema delete for good", line: "schema delete NAME --permanent --if-exists --yes", before: sharedNode.createSubject,
+	state: sharedNode.storedVersions, want: "[]", fails: []string{"GET 2", "DELETE 1", "DELETE 2"},
+}, {
+	name: "schema compatibility", line: "schema compatibility NAME --set full",
+	state: sharedNode.level, want: "FULL", fails: []string{"PUT 1"},
+}, {
 	name: "user create", line: "user create NAME --password p --iterations 4097",
 	state: sharedNode.userState, want: "[4097 4097]", fails: []string{"AlterUserSCRAMCredentials 1", "AlterUserSCRAMCredentials 2"},
 }, {
@@ -100,7 +113,7 @@ var faultRows = []faultRow{{
 // clusterCommands has the short commands but profile, which changes only local files.
 func clusterCommands() short.Command {
 	return short.Command{Commands: []short.Command{
-		topic.Command(), consume.Command(), produce.Command(), group.Command(), schema.Command(), user.Command(), acl.Command()}}
+		topic.Command(), consume.Command(), produce.Command(), group.Command(), schema.Command(), user.Command(), acl.Command(), broker.Command()}}
 }
 
 func TestAFailedRequestIsReportedOrRepeated(t *testing.T) {
@@ -126,7 +139,7 @@ func TestAFailedRequestIsReportedOrRepeated(t *testing.T) {
 		}
 	}
 	requestfault.RequireRows(t, rows, commands,
-		"topic list", "topic describe", "group list", "group describe", "schema list", "schema get", "schema check", "user list", "acl list")
+		"topic list", "topic describe", "group list", "group describe", "schema list", "schema get", "schema check", "user list", "acl list", "broker list")
 	requestfault.Check(t, rows)
 }
 
@@ -206,6 +219,14 @@ func (n sharedNode) topicState(t *testing.T, name string) (string, error) {
 	return fmt.Sprintf("%d partitions, %v", described.Partitions, configs[name].Own), errors.Join(err, configsErr)
 }
 
+func (n sharedNode) createTopicWithRecord(t *testing.T, name string) {
+	n.createTopic(t, name)
+	producer, err := n.NewProducer(nil)
+	stopOnError(t, err)
+	_, err = producer.SendSync(testwait.Context(t), client.ProducerRecord{Topic: name, Value: []byte("v")})
+	stopOnError(t, errors.Join(err, producer.Close()))
+}
+
 func (n sharedNode) createTopicWithSchema(t *testing.T, name string) {
 	n.createTopic(t, name)
 	_, _, err := n.registry.Add(testwait.Context(t), name+"-value", registryclient.Definition{Type: "AVRO", Text: `"string"`}, false)
@@ -234,6 +255,23 @@ func (n sharedNode) records(t *testing.T, name string) (string, error) {
 func (n sharedNode) versions(t *testing.T, subject string) (string, error) {
 	versions, err := n.registry.Versions(t.Context(), subject)
 	return fmt.Sprint(versions), err
+}
+
+func (n sharedNode) createSubject(t *testing.T, subject string) {
+	for _, text := range []string{`"int"`, `"long"`} {
+		_, _, err := n.registry.Add(testwait.Context(t), subject, registryclient.Definition{Type: "AVRO", Text: text}, false)
+		stopOnError(t, err)
+	}
+}
+
+// storedVersions includes those that are soft-deleted.
+func (n sharedNode) storedVersions(t *testing.T, subject string) (string, error) {
+	versions, err := n.registry.Affected(t.Context(), registryclient.Deletion{Subject: subject, Permanent: true})
+	return fmt.Sprint(versions), err
+}
+
+func (n sharedNode) level(t *testing.T, subject string) (string, error) {
+	return n.registry.Compatibility(t.Context(), subject)
 }
 
 func (n sharedNode) createGroup(t *testing.T, name string) {

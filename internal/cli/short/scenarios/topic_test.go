@@ -62,3 +62,28 @@ func TestTopicsAreDeletedOnlyWhenAllExistAndTheUserAgrees(t *testing.T) {
 	s.expect(0, "topic delete c1 c22 --if-exists -y -o json", `[ { "name": "c22", "status": "deleted" } ]`)
 	s.expect(0, "topic delete c1 --if-exists -o json", " [] ")
 }
+
+func TestTopicsAreEmptiedOnlyWhenAllCanBeAndTheUserAgrees(t *testing.T) {
+	s := start(t, testnode.AutoCreateTopics()) // no command may create a missing topic
+	s.stage.Act("topic e1 3 4", "topic e2 2", "topic e3 0", "commit e-group e1 1")
+	s.expect(0, "topic create e-table -c cleanup.policy=compact")
+	s.expect(short.ExitNotConfirmed, "topic empty e1", "delete all records of 1 topic on "+s.address, "e1 (2 partitions, up to 7 records)")
+	s.expect(short.ExitNotFound, "topic empty e1 e-absent --yes")
+	s.expect(short.ExitFailed, "topic empty e1 __consumer_offsets --yes", "coordinators")
+	s.expect(short.ExitConflict, "topic empty e1 e-table --yes", "e-table has cleanup.policy=compact", "topic alter e-table --set cleanup.policy=compact,delete")
+	s.expect(0, "topic describe e1", "END-OFFSET 0 1 1 1 0 3 1 1 1 1 0 4")
+
+	s.typing("y\n").expect(0, "topic empty e1 e3", "e1 emptied e3 emptied")
+	s.expect(0, "topic describe e1 e2", "END-OFFSET 0 1 1 1 3 3 1 1 1 1 4 4", "END-OFFSET 0 1 1 1 0 2")
+	s.expect(0, "topic alter e-table --set cleanup.policy=compact,delete --yes")
+	s.await(0, "topic empty -r e-t.* -y -o json", `[ { "name": "e-table", "status": "emptied" } ]`)
+}
+
+func TestATopicIsEmptiedWithoutTheRightToReadItsConfiguration(t *testing.T) {
+	s := startSecured(t)
+	s.expect(0, "topic create j-log")
+	s.expect(0, "topic create j-table -c cleanup.policy=compact")
+	s.expect(0, "user create jo --password p")
+	s.expect(0, "acl create jo --allow delete --topic j- --prefixed")
+	s.as("SCRAM-SHA-512", "jo", "p").await(short.ExitFailed, "topic empty j-log j-table -y", "j-log emptied", "j-table-0", "!j-table emptied")
+}

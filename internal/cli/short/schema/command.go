@@ -1,11 +1,13 @@
-// Package schema is the command that lists, shows, registers and checks the schemas of a registry with
-// Confluent's interface.
+// Package schema is the command that manages the schemas of a registry with Confluent's interface.
 //
 // Files:
 //
-//	command.go   the sub-commands and their options
-//	show.go      list and get
-//	register.go  register and check
+//	command.go        the sub-commands and their options
+//	subject.go        the subject and the version that a command line names
+//	show.go           list and get
+//	register.go       register and check
+//	compatibility.go  compatibility
+//	delete.go         delete
 package schema
 
 import (
@@ -20,7 +22,7 @@ func Command() short.Command {
 		{Name: "reference", Value: "NAME:SUBJECT:VERSION", Many: true, Help: "A registered schema that this one imports by a name."},
 		{Name: "normalize", Help: "Let the registry normalize the schema."},
 	}
-	return short.Command{Name: "schema", About: "list, show, register and check schemas", Commands: []short.Command{{
+	return short.Command{Name: "schema", About: "list, show, register, check and delete schemas; set compatibility", Commands: []short.Command{{
 		Name:     "list",
 		Aliases:  []string{"ls"},
 		About:    "list the subjects, or the versions of some",
@@ -59,5 +61,5 @@ func Command() short.Command {
 		Options:  definitionOptions,
 		Uses:     short.Registry | short.JSON,
 		Run:      check,
-	}}}
+	}, compatibilityCommand(), deleteCommand()}}
 }

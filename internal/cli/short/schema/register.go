@@ -51,7 +51,7 @@ func check(c *short.Call) error {
 		return err
 	}
 	// A mistyped subject accepts any schema.
-	if _, err := registry.Versions(c.Context, subject); registryclient.IsSubjectNotFound(err) {
+	if isAbsent(c, registry, subject) {
 		c.Warnf("The subject %s does not exist yet, so the schema was compared with nothing.", subject)
 	}
 	switch {
@@ -73,7 +73,7 @@ func check(c *short.Call) error {
 // prepare reads the schema of the command line.
 func prepare(c *short.Call) (d registryclient.Definition, _ *registryclient.Client, err error) {
 	if c.Args[0] == "" {
-		return d, nil, short.Usagef("the subject is empty")
+		return d, nil, errEmptySubject()
 	}
 	text, err := readText(c, c.Args[1])
 	if err != nil {

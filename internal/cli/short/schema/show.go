@@ -2,7 +2,6 @@ package schema
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -12,7 +11,6 @@ import (
 
 	"barnabas/internal/base/workers"
 	"barnabas/internal/cli/short"
-	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/recordline"
 	"barnabas/internal/clientkit/recordtext"
 	"barnabas/internal/formats/registryclient"
@@ -86,19 +84,6 @@ func findVersions(c *short.Call, registry *registryclient.Client) ([]row, error)
 	return rows, nil
 }
 
-// explainAbsence suggests a subject for a name that is mistyped, or is that of a topic.
-func explainAbsence(c *short.Call, registry *registryclient.Client, subject string, err error) error {
-	if !registryclient.IsSubjectNotFound(err) {
-		return err
-	}
-	err = short.NotFoundf("the subject %s does not exist", subject)
-	subjects, _ := registry.Subjects(c.Context) // without them there is no suggestion
-	if similar := cmp.Or(short.Suggest(subject, subjects), short.Suggest(subject+"-value", subjects)); similar != "" {
-		return tool.WithHint(err, "Did you mean %s?", tool.Printable(similar))
-	}
-	return tool.WithHint(err, "barnabas schema list lists the subjects.")
-}
-
 func get(c *short.Call) error {
 	d, err := describe(c)
 	if err != nil {
@@ -136,13 +121,10 @@ func describe(c *short.Call) (d registryclient.Description, err error) {
 		}
 		return registry.DescribeID(c.Context, int32(id))
 	}
-	version := int64(registryclient.Latest)
-	if c.Get("version") != "latest" {
-		version, err = c.Int("version", 1, math.MaxInt32)
-		if err != nil {
-			return d, err
-		}
+	version, err := versionOption(c)
+	if err != nil {
+		return d, err
 	}
-	d, err = registry.Describe(c.Context, c.Args[0], int32(version))
+	d, err = registry.Describe(c.Context, c.Args[0], version)
 	return d, explainAbsence(c, registry, c.Args[0], err)
 }

@@ -47,7 +47,7 @@ func remove(c *short.Call) error {
 		return err
 	}
 	if len(topics) > 0 {
-		if err := c.Confirm("delete "+tool.Counted(len(topics), "topic"), contents(c.Context, admin, topics)...); err != nil {
+		if err := c.Confirm("delete "+tool.Counted(len(topics), "topic"), readContents(c.Context, admin, topics)...); err != nil {
 			return err
 		}
 	}
@@ -58,13 +58,18 @@ func remove(c *short.Call) error {
 	return errors.Join(err, c.PrintResults("topic", results))
 }
 
-// contents says how much each topic holds. Its offsets include transaction markers and compacted records.
-func contents(ctx context.Context, admin *tool.Admin, topics []kmsg.MetadataResponseTopic) (lines []string) {
+// readContents says how much each topic holds, as far as that can be found out quickly.
+func readContents(ctx context.Context, admin *tool.Admin, topics []kmsg.MetadataResponseTopic) []string {
 	ctx, cancel := context.WithTimeout(ctx, countTimeout)
 	defer cancel()
 	bounds, _ := readBounds(ctx, admin, topics) // A broken topic can be deleted too.
+	return bounds.contents(topics)
+}
+
+// contents says how much each topic holds. Its offsets include transaction markers and compacted records.
+func (b logBounds) contents(topics []kmsg.MetadataResponseTopic) (lines []string) {
 	for _, t := range topics {
-		lines = append(lines, fmt.Sprintf("%s (%s, %s)", *t.Topic, tool.Counted(len(t.Partitions), "partition"), recordCount(bounds.partitionsOf(t))))
+		lines = append(lines, fmt.Sprintf("%s (%s, %s)", *t.Topic, tool.Counted(len(t.Partitions), "partition"), recordCount(b.partitionsOf(t))))
 	}
 	return lines
 }

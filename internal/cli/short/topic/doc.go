@@ -8,5 +8,6 @@
 //	create.go    create
 //	alter.go     alter
 //	losses.go    which changes of a configuration can delete records
+//	empty.go     empty
 //	delete.go    delete
 package topic

@@ -18,8 +18,8 @@ import (
 func Command() short.Command {
 	return short.Command{
 		Name:     "topic",
-		About:    "list, create, describe, alter and delete topics",
-		Commands: []short.Command{listCommand(), createCommand(), describeCommand(), alterCommand(), deleteCommand()},
+		About:    "list, create, describe, alter, empty and delete topics",
+		Commands: []short.Command{listCommand(), createCommand(), describeCommand(), alterCommand(), emptyCommand(), deleteCommand()},
 	}
 }
 
