@@ -14,6 +14,9 @@ import (
 
 const defaultMechanism = "SCRAM-SHA-512"
 
+// mechanisms returns those of SASL that take a user and a password.
+func mechanisms() []string { return []string{defaultMechanism, "SCRAM-SHA-256", "PLAIN"} }
+
 func createCommand() short.Command {
 	return short.Command{
 		Name:  "create",
@@ -31,8 +34,8 @@ func createCommand() short.Command {
 			{Name: "ca", Value: "FILE", Kind: short.File, Help: "The certificates to trust, for the brokers and the registry. Implies --tls."},
 			{Name: "user", Value: "NAME", Help: "The user for SASL, and for a registry with HTTPS. The password is asked for, or read from standard input."},
 			{Name: "password", Value: "PASSWORD", Help: "The password. Other users of the machine can see a command line."},
-			{Name: "mechanism", Value: "NAME", Choices: []string{defaultMechanism, "SCRAM-SHA-256", "PLAIN"}, Help: "The SASL mechanism of --user; the default is the first."},
-			{Name: "command-config", Value: "FILE", Kind: short.File, Help: "A file of client properties to copy into the profile."},
+			{Name: "mechanism", Value: "NAME", Choices: mechanisms(), Help: "The SASL mechanism of --user; the default is the first."},
+			{Name: "command-config", Value: "FILE", Kind: short.File, Help: "A file of client properties to copy into the profile. It may be one of kcat."},
 			{Name: "command-property", Letter: "X", Value: "KEY=VALUE", Many: true, Help: "A client property, such as basic.auth.user.info=USER:PASSWORD for the registry."},
 			{Name: "use", Help: "Make it the current profile."},
 		},
@@ -52,6 +55,9 @@ func create(c *short.Call) error {
 	}
 	props, err := c.Overrides()
 	if err != nil {
+		return err
+	}
+	if err := translateLibrdkafka(props); err != nil {
 		return err
 	}
 	if props[profile.ServersKey] == "" {
@@ -120,15 +126,20 @@ func addLogin(c *short.Call, props map[string]string) (err error) {
 		}
 	}
 	mechanism := cmp.Or(c.Get("mechanism"), strings.TrimSpace(props["sasl.mechanism"]), defaultMechanism)
-	module := jaas.Module{Class: jaas.ScramModule, Options: map[string]string{"username": c.Get("user"), "password": password}}
-	if mechanism == "PLAIN" {
-		module.Class = jaas.PlainModule
-	}
 	// A registry without TLS would show the password to the network.
 	if registry := props[profile.RegistryKey]; strings.HasPrefix(registry, "https:") && !strings.Contains(registry, "@") && !hasRegistryLogin(props) {
 		props["basic.auth.user.info"] = c.Get("user") + ":" + password
 	}
+	setLogin(props, mechanism, c.Get("user"), password)
+	return nil
+}
+
+// setLogin sets the properties of a login to the brokers with a password.
+func setLogin(props map[string]string, mechanism, user, password string) {
+	module := jaas.Module{Class: jaas.ScramModule, Options: map[string]string{"username": user, "password": password}}
+	if mechanism == "PLAIN" {
+		module.Class = jaas.PlainModule
+	}
 	props["sasl.mechanism"] = mechanism
 	props["sasl.jaas.config"] = tool.JAASConfig(module)
-	return nil
 }
