@@ -130,7 +130,7 @@ func otherCommands() []command {
 		{"Measure and test", "verifiable-consumer", "kafka-verifiable-consumer", "consume in a group and print each event as JSON", direct(verifiable.Consumer)},
 		{"Measure and test", "verifiable-share-consumer", "kafka-verifiable-share-consumer", "consume in a share group and print each event as JSON", direct(verifiable.ShareConsumer)},
 		{"Help", "completion", "", "print the completion script for bash, zsh or fish", completionCommand},
-		{"Help", "manual", "", "print a page of the manual", manualCommand},
+		{"Help", "manual", "", "print a page of the manual, or find one by a word", manualCommand},
 		{"Help", "version", "", "print the Barnabas version and the Kafka release that it matches", versionCommand},
 	}
 }

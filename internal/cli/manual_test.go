@@ -30,6 +30,29 @@ func TestTheManualIsPrintedByPageAndSection(t *testing.T) {
 	}
 }
 
+func TestWordsFindAPageOrListTheCandidates(t *testing.T) {
+	for _, c := range []struct {
+		args           []string
+		stdout, stderr string
+		exit           int
+	}{
+		{args: []string{"profiles"}, stdout: "# Profiles\n", stderr: "start/profiles"},
+		{args: []string{"Profile"}, stdout: "# Profiles\n"},
+		{args: []string{"reset offsets"}, stdout: "barnabas group seek billing"},
+		{args: []string{"offsets", "reset"}, stderr: "# Reset offsets with `group seek`", exit: 1},
+		{args: []string{"quickstart"}, stderr: "barnabas manual security/quickstart", exit: 1},
+		{args: []string{"BARNABAS_CONFIG_DIR", "replaces"}, stdout: "## The files\n"},
+		{args: []string{"a"}, stderr: " more; ", exit: 1},
+		{args: []string{"xyzzy"}, stderr: "no page about", exit: 1},
+		{args: []string{"?"}, stderr: "no page about", exit: 1},
+	} {
+		stdout, stderr, exit := call(append([]string{"barnabas", "manual"}, c.args...)...)
+		if !strings.Contains(stdout, c.stdout) || !strings.Contains(stderr, c.stderr) || exit != c.exit {
+			t.Errorf("%q: exit %d\n%.100s%s", c.args, exit, stdout, stderr)
+		}
+	}
+}
+
 // A user may have only the binary, so a message cites a page by the command that prints it.
 func TestMessagesCitePagesThatTheBinaryPrints(t *testing.T) {
 	citation := regexp.MustCompile(`barnabas manual ([a-z-]+/[\w/#-]+)`)
