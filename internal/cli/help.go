@@ -26,7 +26,7 @@ func overview() string {
   cluster  rebalance, drain a broker, back up and restore
 
 barnabas help COMMAND  shows the options of a command.
-barnabas help all      lists the services, shell completion and Kafka's tools.
+barnabas help all      adds services and Kafka's tools, like console-producer.
 barnabas manual WORD   finds a page of the manual; without WORD, lists them.
 `)
 	return text.String()

@@ -26,10 +26,15 @@ func TestAMistypedCommandSuggestsTheRightOne(t *testing.T) {
 		"connect lsit":            "connect list",
 	} {
 		stdout, stderr, exit := call(strings.Fields("barnabas " + line)...)
-		if exit == 0 || stdout != "" || !strings.Contains(stderr, "Did you mean: barnabas "+want+"\n") || strings.Contains(stderr, "Description") ||
-			(want == "broker list" && strings.Contains(stderr, "usage")) {
+		if exit == 0 || stdout != "" || !strings.Contains(stderr, "Did you mean: barnabas "+want+"\n") || strings.Contains(stderr, "Description") {
 			t.Errorf("%s: exit %d\n%s", line, exit, stderr)
 		}
+	}
+}
+
+func TestClusterInfoPrintsNoUsageOfKafka(t *testing.T) {
+	if _, stderr, exit := call("barnabas", "cluster", "info"); exit != 1 || strings.Contains(stderr, "kafka-cluster") {
+		t.Errorf("exit %d\n%s", exit, stderr)
 	}
 }
 

@@ -1,9 +1,13 @@
 package scenarios
 
 import (
+	"io"
+	"strings"
 	"testing"
 
 	"barnabas/internal/cli/short"
+	"barnabas/internal/cli/short/produce"
+	"barnabas/internal/cli/tool"
 	"barnabas/internal/testnode"
 )
 
@@ -86,4 +90,29 @@ func TestATopicIsEmptiedWithoutTheRightToReadItsConfiguration(t *testing.T) {
 	s.expect(0, "user create jo --password p")
 	s.expect(0, "acl create jo --allow delete --topic j- --prefixed")
 	s.as("SCRAM-SHA-512", "jo", "p").await(short.ExitFailed, "topic empty j-log j-table -y", "j-log emptied", "j-table-0", "!j-table emptied")
+}
+
+// lateYes is a user who agrees after something else has happened.
+type lateYes func()
+
+func (happen lateYes) Read(p []byte) (int, error) {
+	happen()
+	return copy(p, "y\n"), nil
+}
+
+func TestARecordThatArrivesDuringTheQuestionIsNotDeleted(t *testing.T) {
+	s := start(t)
+	s.stage.Act("topic k-live 3")
+	asked := s
+	asked.run = func(c short.Command, args []string, o tool.IO) int {
+		o.Stdin = lateYes(func() {
+			late := tool.IO{Context: o.Context, Stdin: strings.NewReader("late\n"), Stdout: io.Discard, Stderr: io.Discard}
+			if exit := short.Run(produce.Command(), []string{"k-live", "-b", s.address}, late); exit != 0 {
+				t.Errorf("produce: exit %d", exit)
+			}
+		})
+		return short.RunOnTerminal(c, args, o)
+	}
+	asked.expect(0, "topic empty k-live", "up to 3 records", "k-live emptied")
+	s.expect(0, "topic describe k-live", "END-OFFSET 0 1 1 1 3 4")
 }
