@@ -19,8 +19,11 @@ Words, such as reset offsets, find a page or a section; if several match, it lis
 Without an argument, it prints the list of pages.
 `
 
-// maxCandidates keeps a list of matches on one screen.
-const maxCandidates = 20
+// These keep a list of matches on one screen. A longer reference is not aligned with the others.
+const (
+	maxCandidates   = 20
+	maxAlignedWidth = 50
+)
 
 // manualCommand prints the pages that messages cite, wherever the binary is installed.
 func manualCommand(_ context.Context, args []string, s Streams) int {
@@ -57,7 +60,7 @@ func readMatch(query string, stderr io.Writer) (string, error) {
 	shown := found[:min(len(found), maxCandidates)]
 	width := 0
 	for _, entry := range shown {
-		width = max(width, len(entry.reference))
+		width = max(width, min(len(entry.reference), maxAlignedWidth))
 	}
 	var list strings.Builder
 	for _, entry := range shown {

@@ -16,6 +16,26 @@ type manualEntry struct {
 	title     string
 }
 
+// The ranks of pages, in the order in which a user is likely to want them.
+const (
+	startRank = iota
+	guideRank
+	referenceRank
+	designRank
+)
+
+func (e manualEntry) rank() int {
+	switch dir, _, _ := strings.Cut(e.reference, "/"); {
+	case dir == "start":
+		return startRank
+	case dir == "design", dir == "decisions":
+		return designRank
+	case dir == "reference", dir == "formats", dir == e.reference, strings.HasPrefix(e.reference, "connect/keys/"):
+		return referenceRank
+	}
+	return guideRank
+}
+
 // searchManual returns the best matches of some words. These are the first of the following that exist:
 //
 //  1. The pages whose name or title is exactly the words.
@@ -36,7 +56,6 @@ func searchManual(query string) ([]manualEntry, error) {
 		}
 		text, err := docs.Pages.ReadFile(file)
 		name := strings.TrimSuffix(file, ".md")
-		isDesign := path.Dir(name) == "design" || path.Dir(name) == "decisions"
 		current := manualEntry{reference: name}
 		for line, h := range linesWithHeadings(string(text)) {
 			switch {
@@ -48,7 +67,7 @@ func searchManual(query string) ([]manualEntry, error) {
 			case h.depth > 1:
 				current = manualEntry{reference: name + "#" + anchorOf(h.title), title: h.title}
 			}
-			if !isDesign && hasAll(h.title, wanted) {
+			if current.rank() != designRank && hasAll(h.title, wanted) {
 				byHeading = append(byHeading, current)
 				if len(wanted) > 1 && strings.Contains(strings.Join(stems(h.title), " "), strings.Join(wanted, " ")) {
 					byPhrase = append(byPhrase, current)
@@ -62,6 +81,7 @@ func searchManual(query string) ([]manualEntry, error) {
 	})
 	for _, found := range [][]manualEntry{byName, byPhrase, byHeading, byText} {
 		if len(found) > 0 {
+			slices.SortStableFunc(found, func(a, b manualEntry) int { return a.rank() - b.rank() })
 			return slices.Compact(found), err
 		}
 	}

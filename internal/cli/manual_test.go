@@ -40,7 +40,7 @@ func TestWordsFindAPageOrListTheCandidates(t *testing.T) {
 		{args: []string{"Profile"}, stdout: "# Profiles\n"},
 		{args: []string{"reset offsets"}, stdout: "barnabas group seek billing"},
 		{args: []string{"offsets", "reset"}, stderr: "# Reset offsets with `group seek`", exit: 1},
-		{args: []string{"quickstart"}, stderr: "barnabas manual security/quickstart", exit: 1},
+		{args: []string{"quickstart"}, stderr: " matches:\n  barnabas manual start/quickstart ", exit: 1},
 		{args: []string{"BARNABAS_CONFIG_DIR", "replaces"}, stdout: "## The files\n"},
 		{args: []string{"a"}, stderr: " more; ", exit: 1},
 		{args: []string{"xyzzy"}, stderr: "no page about", exit: 1},
