@@ -76,12 +76,12 @@ func TestACLsNeedAnAuthorizer(t *testing.T) {
 func TestADenialThatMatchesNobodyIsCreatedWithAWarning(t *testing.T) {
 	s := startSecured(t)
 	for arguments, warning := range map[string]string{
-		"app --deny read --topic hr-*":         "add --prefixed",
-		"user:app --deny read --topic hr-pay":  "Write User:app",
-		"app,other --deny read --topic hr-pay": "one principal",
+		"app --deny write --topic hr-*":         "add --prefixed",
+		"user:app --deny write --topic hr-pay":  "Write User:app",
+		"app,other --deny write --topic hr-pay": "one principal",
 	} {
-		s.expect(0, "acl create "+arguments, "DENY READ", "Warning: ", warning)
+		s.expect(0, "acl create "+arguments, "DENY WRITE", "Warning: ", warning)
 		s.await(0, "acl delete -y "+arguments, "delete 1 ACL on", "!Warning")
 	}
-	s.expect(0, "acl create CN=app,O=hr --deny read --topic hr- --prefixed", "DENY READ", "!Warning")
+	s.expect(0, "acl create CN=app,O=hr --deny write --topic hr- --prefixed", "DENY WRITE", "!Warning")
 }

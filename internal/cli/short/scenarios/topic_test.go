@@ -69,18 +69,18 @@ func TestTopicsAreDeletedOnlyWhenAllExistAndTheUserAgrees(t *testing.T) {
 
 func TestTopicsAreEmptiedOnlyWhenAllCanBeAndTheUserAgrees(t *testing.T) {
 	s := start(t, testnode.AutoCreateTopics()) // no command may create a missing topic
-	s.stage.Act("topic e1 3 4", "topic e2 2", "topic e3 0", "commit e-group e1 1")
-	s.expect(0, "topic create e-table -c cleanup.policy=compact")
-	s.expect(short.ExitNotConfirmed, "topic empty e1", "delete all records of 1 topic on "+s.address, "e1 (2 partitions, up to 7 records)")
-	s.expect(short.ExitNotFound, "topic empty e1 e-absent --yes")
-	s.expect(short.ExitFailed, "topic empty e1 __consumer_offsets --yes", "coordinators")
-	s.expect(short.ExitConflict, "topic empty e1 e-table --yes", "e-table has cleanup.policy=compact", "topic alter e-table --set cleanup.policy=compact,delete")
-	s.expect(0, "topic describe e1", "END-OFFSET 0 1 1 1 0 3 1 1 1 1 0 4")
+	s.stage.Act("topic m1 3 4", "topic m2 2", "topic m3 0", "commit m-group m1 1")
+	s.expect(0, "topic create m-table -c cleanup.policy=compact")
+	s.expect(short.ExitNotConfirmed, "topic empty m1", "delete all records of 1 topic on "+s.address, "m1 (2 partitions, up to 7 records)")
+	s.expect(short.ExitNotFound, "topic empty m1 m-absent --yes")
+	s.expect(short.ExitFailed, "topic empty m1 __consumer_offsets --yes", "coordinators")
+	s.expect(short.ExitConflict, "topic empty m1 m-table --yes", "m-table has cleanup.policy=compact", "topic alter m-table --set cleanup.policy=compact,delete")
+	s.expect(0, "topic describe m1", "END-OFFSET 0 1 1 1 0 3 1 1 1 1 0 4")
 
-	s.typing("y\n").expect(0, "topic empty e1 e3", "e1 emptied e3 emptied")
-	s.expect(0, "topic describe e1 e2", "END-OFFSET 0 1 1 1 3 3 1 1 1 1 4 4", "END-OFFSET 0 1 1 1 0 2")
-	s.expect(0, "topic alter e-table --set cleanup.policy=compact,delete --yes")
-	s.await(0, "topic empty -r e-t.* -y -o json", `[ { "name": "e-table", "status": "emptied" } ]`)
+	s.typing("y\n").expect(0, "topic empty m1 m3", "m1 emptied m3 emptied")
+	s.expect(0, "topic describe m1 m2", "END-OFFSET 0 1 1 1 3 3 1 1 1 1 4 4", "END-OFFSET 0 1 1 1 0 2")
+	s.expect(0, "topic alter m-table --set cleanup.policy=compact,delete --yes")
+	s.await(0, "topic empty -r m-t.* -y -o json", `[ { "name": "m-table", "status": "emptied" } ]`)
 }
 
 func TestATopicIsEmptiedWithoutTheRightToReadItsConfiguration(t *testing.T) {
