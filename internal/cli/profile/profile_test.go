@@ -214,7 +214,7 @@ func TestOnlyTheLocalClusterHasADefaultRegistry(t *testing.T) {
 	}
 }
 
-func TestAGuessedRegistryGetsNoKeyOfAProfile(t *testing.T) {
+func TestAGuessedRegistryGetsTheRegistryLoginOfALocalProfile(t *testing.T) {
 	isolate(t)
 	const login = "basic.auth.user.info"
 	saved := map[string]string{ServersKey: DefaultServers, "client.id": "mine", login: "alice:secret", "schema.registry.bearer.auth.token": "secret"}
@@ -222,10 +222,11 @@ func TestAGuessedRegistryGetsNoKeyOfAProfile(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, overrides := range []map[string]string{{}, {login: "bob:typed"}} {
-		want := map[string]string{ServersKey: DefaultServers, "client.id": "mine", RegistryKey: DefaultRegistry}
+		want := map[string]string{RegistryKey: DefaultRegistry}
+		maps.Copy(want, saved)
 		maps.Copy(want, overrides)
 		c, err := Resolve("local", overrides)
-		if err != nil || !maps.Equal(c.Properties, want) || !c.WithheldRegistryKeys {
+		if err != nil || !maps.Equal(c.Properties, want) || !c.ExpectsRegistry {
 			t.Errorf("with %v: %+v, %v", overrides, c, err)
 		}
 	}

@@ -22,9 +22,8 @@ type Cluster struct {
 	IsDefault bool
 	// GuessedRegistry is set if nothing named the registry, which is that of barnabas dev.
 	GuessedRegistry bool
-	// WithheldRegistryKeys is set if the profile has a login or certificates for a registry that it
-	// does not name. Any program can listen at the guessed address, so Properties lacks them.
-	WithheldRegistryKeys bool
+	// ExpectsRegistry is set if the registry is guessed, but the properties have a login or certificates for one.
+	ExpectsRegistry bool
 }
 
 // IsLocal reports whether one of the addresses is that of barnabas dev.
@@ -57,7 +56,7 @@ func Chosen(flag string) (name, source string, err error) {
 
 // Resolve combines the chosen profile with the properties of a command line, which take
 // precedence. Brokers that are not the profile's get nothing of it, and another registry gets none
-// of its registry's keys. Neither does a guessed one.
+// of its registry's keys.
 func Resolve(flag string, overrides map[string]string) (*Cluster, error) {
 	name, source, err := Chosen(flag)
 	if err != nil {
@@ -88,18 +87,15 @@ func Resolve(flag string, overrides map[string]string) (*Cluster, error) {
 		return nil, err
 	}
 	if _, ok := c.Properties[RegistryKey]; !ok && c.IsLocal() {
-		c.guessRegistry(overrides)
+		c.guessRegistry()
 	}
 	return c, nil
 }
 
-// guessRegistry chooses the registry of barnabas dev, with only those of its keys that the command line has.
-func (c *Cluster) guessRegistry(overrides map[string]string) {
+// guessRegistry chooses the registry of barnabas dev.
+func (c *Cluster) guessRegistry() {
 	for key := range c.Properties {
-		if _, isGiven := overrides[key]; isRegistryKey(key) && !isGiven {
-			delete(c.Properties, key)
-			c.WithheldRegistryKeys = true
-		}
+		c.ExpectsRegistry = c.ExpectsRegistry || isRegistryKey(key)
 	}
 	c.GuessedRegistry = true
 	c.Properties[RegistryKey] = DefaultRegistry

@@ -73,7 +73,7 @@ func (c *Call) report(path string, err error) int {
 		c.PrintHint(err)
 		c.Errorf("See %s --help.\n", path)
 	} else if c.Context.Err() == nil {
-		c.PrintHint(withShortHint(c.withLoginHint(describe(parts[0]))))
+		c.PrintHint(withShortHint(withLoginHint(describe(parts[0]))))
 	}
 	return exit
 }

@@ -99,7 +99,7 @@ func (c *Call) OptionalRegistry() (*registryclient.Client, error) {
 		return nil, nil
 	case !isWrongGuess:
 		return registry, err
-	case guess.mayHideRegistry() && c.cluster.WithheldRegistryKeys:
+	case guess.mayHideRegistry() && c.cluster.ExpectsRegistry:
 		return nil, err // the profile's login shows that the user expects a registry
 	case guess.mayHideRegistry():
 		c.Warnf("No schema applies, because %s. %s", guess, c.howToNameRegistry())
@@ -126,13 +126,10 @@ func (c *Call) withRegistryAddress(err error) error {
 }
 
 // withLoginHint says how to log in to a registry that has responded with the status 401.
-func (c *Call) withLoginHint(err error) error {
+func withLoginHint(err error) error {
 	refusal, isRefusal := errors.AsType[*registryclient.Error](err)
-	switch {
-	case !isRefusal || refusal.Status != http.StatusUnauthorized:
+	if !isRefusal || refusal.Status != http.StatusUnauthorized {
 		return err
-	case c.cluster != nil && c.cluster.GuessedRegistry && c.cluster.Name != "":
-		return tool.WithHint(err, "A profile's login, basic.auth.user.info=USER:PASSWORD, goes only to a registry that the profile names. %s", c.howToNameRegistry())
 	}
 	return tool.WithHint(err, "The registry's login is basic.auth.user.info=USER:PASSWORD, in the profile or with -X.")
 }

@@ -133,7 +133,7 @@ func TestARegistryThatTheUserExpectsIsNeverTakenForAbsent(t *testing.T) {
 		t.Errorf("a named registry:\n%s", out)
 	}
 	withLogin := guessing(responding(t, 401, "<h1>Sign in</h1>"))
-	withLogin.WithheldRegistryKeys = true
+	withLogin.ExpectsRegistry = true
 	if out, exit := runOn(t, withLogin, printPresence); exit != ExitFailed || !strings.Contains(out, "profile set local schema.registry.url=") {
 		t.Errorf("a profile with only the registry's login: exit %d\n%s", exit, out)
 	}
@@ -142,7 +142,7 @@ func TestARegistryThatTheUserExpectsIsNeverTakenForAbsent(t *testing.T) {
 func TestErrorsOfARegistryNameItsAddress(t *testing.T) {
 	t.Parallel()
 	for url, want := range map[string]string{
-		responding(t, 401, `{"error_code":401,"message":"Unauthorized"}`): "only to a registry that the profile names",
+		responding(t, 401, `{"error_code":401,"message":"Unauthorized"}`): "basic.auth.user.info",
 		responding(t, 500, `{"error_code":50001,"message":"No store."}`):  "No store.",
 		sending(t, ""): "is unavailable",
 	} {

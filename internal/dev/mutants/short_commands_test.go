@@ -77,13 +77,6 @@ var shortCommandFaults = []fault{
 		test:    "TestAGuessedRegistryIsAbsentOnlyIfSomethingElseIsThere",
 	},
 	{
-		name:    "login_sent_to_a_guessed_registry",
-		file:    "internal/cli/profile/resolve.go",
-		is:      "isRegistryKey(key) && !isGiven {",
-		becomes: "isRegistryKey(key) && !isGiven && !PLANTED {",
-		test:    "TestAGuessedRegistryGetsNoKeyOfAProfile",
-	},
-	{
 		name:    "denial_of_nobody_created_in_silence",
 		file:    shortDir + "/acl/acl.go",
 		is:      "warnOfDoubts(c, s.doubts())",
