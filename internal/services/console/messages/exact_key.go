@@ -6,15 +6,13 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"barnabas/internal/base/bounded"
 	"barnabas/internal/clientkit/expression"
+	"barnabas/internal/clientkit/partitioner"
 	"barnabas/internal/clientkit/recordtext"
 	"barnabas/internal/formats/schemas"
 	"barnabas/internal/formats/schemas/protobuf"
@@ -159,11 +157,10 @@ func (m *keyMatcher) readingFor(of *recordtext.Codec) reading {
 
 // likelyPartitions returns where the default partitioners put the key in a topic of this size.
 func (m *keyMatcher) likelyPartitions(partitions int) (likely []keyPartition) {
-	murmur2 := kgo.StickyKeyPartitioner(nil).ForTopic("")
 	for _, key := range m.encodings {
 		for _, p := range []keyPartition{
-			{Partition: int32(murmur2.Partition(&kgo.Record{Key: key}, partitions)), Producer: "Java"},
-			{Partition: int32(crc32.ChecksumIEEE(key) % uint32(partitions)), Producer: "librdkafka"},
+			{Partition: partitioner.Java.Partition(key, partitions), Producer: "Java"},
+			{Partition: partitioner.Librdkafka.Partition(key, partitions), Producer: "librdkafka"},
 		} {
 			if !slices.Contains(likely, p) {
 				likely = append(likely, p)
