@@ -18,13 +18,13 @@ import (
 // OpenProducer creates a producer whose warnings go to standard error, which must be safe
 // for concurrent use (see Synchronized). The tools send bytes, so serializers in a
 // properties file that an application shares are dropped, as in Apache Kafka.
-func OpenProducer(o IO, props map[string]string) (*client.Producer, error) {
+func OpenProducer(o IO, props map[string]string, more ...client.Option) (*client.Producer, error) {
 	delete(props, "key.serializer")
 	delete(props, "value.serializer")
 	if err := addFileLogin(props); err != nil {
 		return nil, err
 	}
-	p, err := client.NewProducer(props, o.ClientLogger())
+	p, err := client.NewProducer(props, append(more, o.ClientLogger())...)
 	return p, AsConfigError(err)
 }
 
