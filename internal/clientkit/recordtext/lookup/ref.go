@@ -45,6 +45,26 @@ func cutRef(data []byte) (ref Ref, rest []byte, ok bool) {
 	return ref, nil, false
 }
 
+// Claim is the schema that a key or value seems to name, as far as its bytes and headers tell.
+type Claim struct {
+	Ref      Ref
+	InHeader bool
+	// Payload is the data without the reference.
+	Payload []byte
+	// Doubtful is true if the data may as well be an integer, a UUID or a hash.
+	Doubtful bool
+}
+
+// Peek returns false for data that names no schema. It needs no registry.
+func Peek(at registryclient.Place, data []byte) (Claim, bool) {
+	if header := Header(at); header != nil {
+		ref, _, ok := cutRef(header.Value)
+		return Claim{Ref: ref, InHeader: true, Payload: data}, ok
+	}
+	ref, payload, ok := cutRef(data)
+	return Claim{Ref: ref, Payload: payload, Doubtful: len(data) == longBytes || ref.ID == 0 || ref.ID > maxPlausibleID}, ok
+}
+
 // Header returns the header that has the reference for a key or value, or nil. The last one counts.
 func Header(at registryclient.Place) *client.Header {
 	name := "__value_schema_id"
