@@ -21,7 +21,9 @@ import (
 //
 // franz-go also fails all records of a partition when a broker rejects one batch for an
 // invalid record. An idempotent producer sends them again with batch.size as the window,
-// so that no more records fail than in the Java client.
+// so that no more records fail than in the Java client. A producer that isolates invalid
+// records halves the window at each rejection instead, until the record at fault is alone.
+// Each stored record widens it again, so the records after that one do not go one by one.
 //
 // Invariants:
 //  1. Records of a partition enter franz-go in the order of Send, resent ones included.
@@ -40,6 +42,7 @@ type partitionQueue struct {
 	handed     int64      // bytes ever handed to franz-go
 	unsent     int64      // bytes added since batch.size was last reached
 	suspects   int        // the next waiting records, of which one was rejected as invalid
+	isolating  int64      // the window while there are suspects, if the producer isolates invalid records
 	backlogged bool       // counted as a waiter of the lingerBreaker
 	// rejected is set from the moment a broker rejects a batch that will be resent until
 	// franz-go has returned all records of the partition.
@@ -95,10 +98,13 @@ func (t *producerTopic) hasSpaceLocked(q *partitionQueue, s *sending) bool {
 }
 
 func (t *producerTopic) windowLocked(q *partitionQueue) int64 {
-	if q.suspects > 0 {
-		return min(t.window, t.producer.suspectBytes())
+	switch {
+	case q.suspects == 0:
+		return t.window
+	case t.producer.isolatesInvalid:
+		return min(t.window, q.isolating)
 	}
-	return t.window
+	return min(t.window, t.producer.batchSize)
 }
 
 // produceLocked does not block: franz-go's own buffer limits are turned off. The
@@ -177,6 +183,9 @@ func (t *producerTopic) settleLocked(q *partitionQueue, s *sending, finished []*
 		finished = append(append(finished, q.returned...), s)
 		q.returned = nil
 	}
+	if s.err == nil && q.suspects > 0 {
+		q.isolating += s.wireSize
+	}
 	if t.resetting {
 		return finished
 	}
@@ -233,6 +242,7 @@ func (t *producerTopic) requeueLocked(q *partitionQueue, finished []*sending) []
 		t.shrinkLocked(bytes)
 	case records > 1 && bytes > t.producer.suspectBytes():
 		q.suspects += len(q.returned)
+		q.isolating = bytes / 2
 	default:
 		finished = append(finished, q.returned[:records]...)
 		q.returned = q.returned[records:]

@@ -48,7 +48,8 @@ type Settings struct {
 	// is delivered, and not only what the Java client would count.
 	CountHeap bool
 	// IsolateInvalid makes a producer without transactions send the records of a batch that the broker found
-	// invalid again one by one, so that only those at fault fail. Without idempotence that can repeat records.
+	// invalid again in ever smaller batches, so that only those at fault fail. Without idempotence that can repeat
+	// records, unless max.in.flight.requests.per.connection is 1.
 	IsolateInvalid bool
 	// BeforeWrite is called, from any goroutine, before each write to a broker. An error fails the write.
 	BeforeWrite func() error
