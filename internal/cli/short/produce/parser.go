@@ -25,6 +25,8 @@ type parser struct {
 	key, separator []byte // nil if not given
 	headers        []client.Header
 	tombstones     bool
+	// warnOfNull reports the value null in text. It is nil without --tombstone, and after the warning.
+	warnOfNull func(format string, args ...any)
 	// partition replaces that of a line if overrides is true. nil lets the key decide.
 	partition *int32
 	overrides bool
@@ -37,6 +39,9 @@ var errBlank = errors.New("the line is blank")
 
 func newParser(c *short.Call) (_ *parser, err error) {
 	p := &parser{input: c.Get("input"), tombstones: c.Has("tombstone"), overrides: c.Has("partition"), now: c.Has("now")}
+	if p.tombstones {
+		p.warnOfNull = c.Warnf
+	}
 	if c.Has("key") {
 		p.key = append([]byte{}, c.Get("key")...)
 	}
@@ -47,15 +52,9 @@ func newParser(c *short.Call) (_ *parser, err error) {
 		}
 		p.input = "text"
 	}
-	for _, text := range c.All("header") {
-		name, value, found := strings.Cut(text, "=")
-		if !found { // rpk and Kafka's console producer have a colon after the name
-			name, value, found = strings.Cut(text, ":")
-		}
-		if !found || name == "" {
-			return nil, short.Usagef("--header must have the form NAME=VALUE")
-		}
-		p.headers = append(p.headers, client.Header{Key: name, Value: append([]byte{}, value...)})
+	p.headers, err = parseHeaders(c)
+	if err != nil {
+		return nil, err
 	}
 	if p.overrides && c.Get("partition") != "auto" {
 		n, err := c.Int("partition", 0, math.MaxInt32)
@@ -156,6 +155,10 @@ func (p *parser) parseText(ctx context.Context, line []byte) (record client.Prod
 	}
 	if err != nil || (len(value) == 0 && p.tombstones) {
 		return record, err
+	}
+	if p.warnOfNull != nil && string(value) == "null" {
+		p.warnOfNull("The value null is written as a value, not as a tombstone; -Z makes one only of an empty value. To copy tombstones, read them with consume -o json.")
+		p.warnOfNull = nil
 	}
 	record.Value, err = p.reader.Text(ctx, registryclient.Place{Headers: record.Headers}, value)
 	if err != nil {
