@@ -2,15 +2,11 @@ package produce
 
 import (
 	"io"
-	"maps"
 	"os"
-	"strconv"
 
-	"barnabas/client"
 	"barnabas/internal/base/textfile"
 	"barnabas/internal/cli/progress"
 	"barnabas/internal/cli/short"
-	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/recordline"
 )
 
@@ -75,11 +71,12 @@ func run(c *short.Call) error {
 }
 
 func send(c *short.Call, p *parser, input io.Reader) error {
-	producer, err := openProducer(c)
+	oversized := &oversizeCompressor{}
+	producer, err := openProducer(c, oversized)
 	if err != nil {
 		return err
 	}
-	s := &sender{IO: c.IO, producer: producer, parser: p}
+	s := &sender{IO: c.IO, producer: producer, parser: p, oversized: oversized, failures: failures{io: c.IO}, round: round{length: minRound}}
 	source := &interruptible{ctx: c.Context, source: input}
 	if p.input == "raw" {
 		return s.finish(s.sendWhole(source))
@@ -88,16 +85,4 @@ func send(c *short.Call, p *parser, input io.Reader) error {
 		c.Errorf("Type one record on each line. Ctrl-D ends the input, or Ctrl-Z and Enter on Windows.\n")
 	}
 	return s.finish(s.sendAll(textfile.NewLines(source)))
-}
-
-func openProducer(c *short.Call) (*client.Producer, error) {
-	// The limit on a record's size is left to the topic.
-	properties := client.Properties{"max.request.size": strconv.Itoa(maxRecordBytes)}
-	given, err := c.ClientProperties()
-	if err != nil {
-		return nil, err
-	}
-	maps.Copy(properties, given)
-	delete(properties, "transactional.id") // of an application, which would be fenced
-	return tool.OpenProducer(c.IO, properties)
 }

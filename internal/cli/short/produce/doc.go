@@ -3,13 +3,19 @@
 // Invariants:
 //
 //  1. The command succeeds only if it has read all its input, and every record has been acknowledged.
+//  2. A record that the broker refuses fails alone. The others are stored once, those of a partition in the order
+//     of their lines.
 //
 // Files:
 //
-//	command.go  the options, and the steps of a run
-//	parser.go   a line as a record
-//	headers.go  the headers of the command line
-//	target.go   the topic, and warnings where the lines do not suit it
-//	sender.go   sending the lines, and counting those that fail
-//	input.go    input that an interrupt does not wait for
+//	command.go      the options, and the steps of a run
+//	parser.go       a line as a record
+//	headers.go      the headers of the command line
+//	target.go       the topic, and warnings where the lines do not suit it
+//	config.go       the topic's configuration
+//	producer.go     the producer's properties and options
+//	compression.go  compressing a record that would not fit otherwise
+//	sender.go       sending the lines
+//	failures.go     naming the lines that fail, and their causes
+//	input.go        input that an interrupt does not wait for
 package produce

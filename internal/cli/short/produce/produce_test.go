@@ -20,6 +20,7 @@ import (
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/short/consume"
 	"barnabas/internal/cli/short/produce"
+	"barnabas/internal/cli/short/topic"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tooltest"
 	"barnabas/internal/formats/registryclient"
@@ -60,6 +61,22 @@ func start(t *testing.T, configs ...string) cluster {
 	return cluster{T: t, address: node.Addr(), registry: url}
 }
 
+func (c cluster) createTopic(name string, partitions int, configs ...string) {
+	c.Helper()
+	args := []string{"create", name, "--partitions", fmt.Sprint(partitions), "-b", c.address}
+	for _, config := range configs {
+		args = append(args, "--config", config)
+	}
+	var output strings.Builder
+	if short.Run(topic.Command(), args, tool.IO{Context: c.Context(), Stdout: &output, Stderr: &output}) != 0 {
+		c.Fatal(&output)
+	}
+	testwait.Until(c.T, "the topic "+name, func() bool {
+		_, _, exit := c.run(consume.Command(), "", name)
+		return exit == 0
+	})
+}
+
 // register returns the prefix of data with the schema.
 func (c cluster) register(subject string, kind schemas.Type, text string) string {
 	registry := registryclient.New(registryclient.Config{URLs: []string{c.registry}})
@@ -95,14 +112,20 @@ func (c cluster) expectLast(input, args, want string, consumeArgs ...string) {
 }
 
 func (c cluster) read(topic string, count int) (all []client.ProducerRecord) {
+	for _, r := range c.records(topic, count) {
+		all = append(all, client.ProducerRecord{Key: r.Key, Value: r.Value, Headers: r.Headers, Timestamp: r.Timestamp})
+	}
+	return all
+}
+
+// records returns the records of partition 0, of which it awaits count.
+func (c cluster) records(topic string, count int) (all []*client.Record) {
 	consumer := must(client.NewConsumer(client.Properties{"bootstrap.servers": c.address, "auto.offset.reset": "earliest", "fetch.max.wait.ms": "10"}))
 	defer func() { check(consumer.Close()) }()
 	check(consumer.Assign(client.TopicPartition{Topic: topic}))
 	ctx := testwait.Context(c.T)
 	for len(all) < count {
-		for r := range must(consumer.Poll(ctx)).All() {
-			all = append(all, client.ProducerRecord{Key: r.Key, Value: r.Value, Headers: r.Headers, Timestamp: r.Timestamp})
-		}
+		all = slices.AppendSeq(all, must(consumer.Poll(ctx)).All())
 	}
 	return all
 }
@@ -289,7 +312,7 @@ func TestABadLineIsNamedAndFailsTheCommand(t *testing.T) {
 
 func TestARecordThatTheBrokerRefusesFailsTheCommand(t *testing.T) {
 	c := start(t, "max.message.bytes=1000")
-	if stdout, stderr, exit := c.run(produce.Command(), "\n"+strings.Repeat("x", 2000), "t"); exit != 1 || stdout != "Stored 0 records in t.\n" || !strings.Contains(stderr, "line 2: ") {
+	if stdout, stderr, exit := c.run(produce.Command(), "\n"+noise(4000), "t"); exit != 1 || stdout != "Stored 0 records in t.\n" || !strings.Contains(stderr, "line 2: ") {
 		t.Errorf("exit %d: %s%s", exit, stdout, stderr)
 	}
 }

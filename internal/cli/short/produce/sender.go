@@ -15,24 +15,33 @@ import (
 )
 
 const (
-	// maxFailures is the number of lines that are named before the rest of the input is given up. So many mean
-	// that the input or an option is wrong as a whole.
-	maxFailures = 100
 	// maxRecordBytes is the producer's limit. The topic usually has a lower one.
 	maxRecordBytes = 32 << 20
 	// interruptGrace is how long the records that were read before an interrupt may still take.
 	interruptGrace = 5 * time.Second
+	// minRound and maxRound bound the records that are sent before all of them are awaited.
+	minRound, maxRound = 2_000, 16_000
+	// smallRecordBytes is the size up to which a record is taken to fit any topic, without a request for its limit.
+	smallRecordBytes = 256
 )
 
 // sender writes the lines of one input.
 type sender struct {
 	tool.IO
-	producer *client.Producer
-	parser   *parser
+	producer  *client.Producer
+	parser    *parser
+	oversized *oversizeCompressor
+	round     round
 	// The producer's callbacks change these too.
-	stored, failed atomic.Int64
-	refusal        atomic.Pointer[error] // the first failure of the producer
+	stored   atomic.Int64
+	failures failures
+	refusal  atomic.Pointer[error] // the first failure of the producer
 }
+
+// round is the records that have been sent since all were last awaited. Each record that a broker refuses takes a
+// round trip of its own. If all are refused, as by a compacted topic for lines without keys, a full buffer of them
+// would take minutes. So rounds start short, and grow until the broker refuses a record.
+type round struct{ sent, length int }
 
 // sendAll returns an error if it has not read all lines.
 func (s *sender) sendAll(lines *textfile.Lines) error {
@@ -47,12 +56,12 @@ func (s *sender) sendAll(lines *textfile.Lines) error {
 			return fmt.Errorf("stopped before line %d: %w", number+1, err)
 		case s.Context.Err() != nil:
 			return fmt.Errorf("stopped before line %d: %w", number, s.Context.Err())
-		case s.failed.Load() >= maxFailures:
+		case s.failures.total() >= maxFailures:
 			return fmt.Errorf("stopped before line %d, because too many have failed", number)
 		case isInvalid && s.parser.input == "":
 			return tool.WithHint(fmt.Errorf("stopped at line %d: %s", number, invalid.Reason), "-i raw stores any file as one value.")
 		case isInvalid:
-			s.fail(number, invalid.Reason)
+			s.failures.add(number, invalid.Reason)
 		default:
 			if err := s.sendLine(number, line); err != nil {
 				return err
@@ -85,30 +94,38 @@ func (s *sender) sendLine(number int64, line []byte) error {
 		return tool.WithHint(fmt.Errorf("stopped at line %d: %w", number, err), "--schema and --key-schema choose another schema, or none.")
 	case errors.Is(err, errBlank):
 	case err != nil:
-		s.fail(number, err.Error())
+		s.failures.add(number, err.Error())
 	default:
-		s.producer.Send(s.Context, record, func(_ client.RecordMetadata, err error) { s.delivered(number, err) })
+		s.sendRecord(number, record)
 	}
 	return nil
 }
 
-func (s *sender) delivered(number int64, err error) {
+func (s *sender) sendRecord(number int64, record client.ProducerRecord) {
+	sent := outlineOf(record)
+	if sent.size > smallRecordBytes {
+		s.oversized.limit.Store(s.parser.target.config().maxMessageBytes())
+	}
+	s.producer.Send(s.Context, record, func(_ client.RecordMetadata, err error) { s.delivered(number, sent, err) })
+	s.round.sent++
+	if s.round.sent < s.round.length {
+		return
+	}
+	_ = s.producer.Flush(s.Context) // it fails only for an interrupt, which ends the reading too
+	s.round = round{length: min(2*s.round.length, maxRound)}
+	if s.refusal.Load() != nil {
+		s.round.length = minRound
+	}
+}
+
+func (s *sender) delivered(number int64, sent outline, err error) {
 	if err == nil {
 		s.stored.Add(1)
 		return
 	}
-	s.refusal.CompareAndSwap(nil, new(err))
-	reason := tool.ClientError(err).Error()
-	if errors.Is(err, client.ErrTimeout) || errors.Is(err, client.ErrClosed) {
-		reason = "not acknowledged, though it may have been stored: " + reason
-	}
-	s.fail(number, reason)
-}
-
-func (s *sender) fail(number int64, reason string) {
-	if s.failed.Add(1) <= maxFailures {
-		s.Errorf("line %d: %s\n", number, tool.Printable(reason))
-	}
+	explained := sent.explain(err)
+	s.refusal.CompareAndSwap(nil, &explained)
+	s.failures.add(number, explained.Error())
 }
 
 // finish waits for the records that were sent, and reports the result (invariant 1).
@@ -122,10 +139,11 @@ func (s *sender) finish(unread error) error {
 		summary += ", " + s.parser.reader.Encoding()
 	}
 	s.Printf("%s.\n", summary)
-	failed := s.failed.Load()
+	failed := s.failures.total()
 	if failed == 0 {
 		return unread
 	}
+	s.failures.printUnexplained()
 	if refusal := s.refusal.Load(); refusal != nil {
 		s.PrintHint(*refusal)
 	}

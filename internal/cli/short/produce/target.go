@@ -2,8 +2,7 @@ package produce
 
 import (
 	"errors"
-	"strconv"
-	"strings"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -20,10 +19,10 @@ type target struct {
 	partitions int
 	// byKey is the partitioner of Java's producer and of this one. It is nil after the warning.
 	byKey kgo.TopicPartitioner
-	// readRetention returns how long the topic keeps a record after its timestamp, or 0 if that is not limited or
-	// not known. It is nil after its one call.
-	readRetention func() time.Duration
-	expired       time.Time // zero if nothing expires, and after the warning
+	// config reads the topic's configuration at its first call.
+	config func() topicConfig
+	// expired is nil until a line has a timestamp. It is zero if nothing expires, and after the warning.
+	expired *time.Time
 }
 
 // findTarget also keeps a mistyped name from creating a topic.
@@ -38,23 +37,8 @@ func findTarget(c *short.Call) (*target, error) {
 		return nil, tool.WithHint(short.NotFoundf("the topic %s does not exist", topic), "barnabas topic create %s creates it.", topic)
 	}
 	t := &target{warn: c.Warnf, partitions: len(described[topic].Partitions), byKey: kgo.StickyKeyPartitioner(nil).ForTopic("")}
-	t.readRetention = func() time.Duration {
-		entries, _ := admin.DescribeConfigs(c.Context, client.TopicConfigs(topic)) // a producer often has no right to them
-		return retention(entries)
-	}
+	t.config = sync.OnceValue(func() topicConfig { return readConfig(admin, topic) })
 	return t, err
-}
-
-func retention(entries []client.ConfigEntry) time.Duration {
-	config := map[string]string{}
-	for _, e := range entries {
-		config[e.Name] = e.Value
-	}
-	ms, err := strconv.ParseInt(config["retention.ms"], 10, 43) // more would overflow, and is over a century
-	if err != nil || ms < 0 || !strings.Contains(config["cleanup.policy"], "delete") || config["message.timestamp.type"] == "LogAppendTime" {
-		return 0
-	}
-	return time.Duration(ms) * time.Millisecond
 }
 
 // place returns the partition for a line that names one, or nil if the topic lacks it.
@@ -73,14 +57,14 @@ func (t *target) place(key []byte, named *int32) *int32 {
 
 // checkAge warns of a timestamp that retention has passed, as in an export from last month.
 func (t *target) checkAge(timestamp time.Time) {
-	if t.readRetention != nil {
-		if kept := t.readRetention(); kept > 0 {
-			t.expired = time.Now().Add(-kept)
+	if t.expired == nil {
+		t.expired = new(time.Time)
+		if kept := t.config().retention(); kept > 0 {
+			*t.expired = time.Now().Add(-kept)
 		}
-		t.readRetention = nil
 	}
-	if timestamp.UnixMilli() >= 0 && timestamp.Before(t.expired) {
-		t.expired = time.Time{}
+	if timestamp.UnixMilli() >= 0 && timestamp.Before(*t.expired) {
+		*t.expired = time.Time{}
 		t.warn("Some timestamps are older than the topic's retention.ms, so those records may be deleted within minutes. Raise retention.ms, or add --now.")
 	}
 }
