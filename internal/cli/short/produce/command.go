@@ -7,6 +7,7 @@ import (
 	"barnabas/internal/base/textfile"
 	"barnabas/internal/cli/progress"
 	"barnabas/internal/cli/short"
+	"barnabas/internal/clientkit/partitioner"
 	"barnabas/internal/clientkit/recordline"
 )
 
@@ -17,6 +18,7 @@ func Command() short.Command {
 		About: "write lines to a topic",
 		Help: "Writes each line of a file, or of standard input, as a record. If the registry has the subject TOPIC-value or TOPIC-key, values or keys are " +
 			"JSON, and are encoded with its latest schema. The output of barnabas consume -o json is recognized, and written without loss.\n\n" +
+			"If you may read the topic, a warning says when its recent records have another partitioner, encoding or key schema.\n\n" +
 			"A line that is not stored is named by its number, the others are still written, and the exit code is 1.",
 		Examples: []string{
 			"echo hello | barnabas produce greetings -k en -H source=shell",
@@ -33,6 +35,8 @@ func Command() short.Command {
 			{Name: "header-separator", Value: "TEXT", Help: "The name of each --header ends where this text first occurs."},
 			{Name: "tombstone", Letter: "Z", Help: "An empty value in text is null. Without this option, an empty line is skipped."},
 			{Name: "partition", Letter: "p", Value: "N", Help: "The partition of all records, or auto to let the key decide even if a line names a partition."},
+			{Name: "partitioner", Value: "CLIENT", Choices: []string{string(partitioner.Java), string(partitioner.Librdkafka), string(partitioner.Sarama)},
+				Help: "Put each key in the partition that this client chooses by default. kcat and Confluent's Python, Go and .NET clients use librdkafka. The default is java."},
 			{Name: "now", Help: "Give the records the current time, even if a line has a timestamp."},
 			{Name: "schema", Value: "SCHEMA", Default: recordline.Auto, Kind: short.Subject,
 				Help: "The schema of the values: auto, none, latest (of the topic's subject, even if a line names an id), an id, or a subject."},
@@ -60,7 +64,7 @@ func run(c *short.Call) error {
 		defer func() { _ = file.Close() }() // nothing was written
 		input = file
 	}
-	p.target, err = findTarget(c)
+	p.target, err = findTarget(c, p.reader)
 	if err != nil {
 		return err
 	}

@@ -27,9 +27,8 @@ type parser struct {
 	tombstones     bool
 	// warnOfNull reports the value null in text. It is nil without --tombstone, and after the warning.
 	warnOfNull func(format string, args ...any)
-	// partition replaces that of a line if overrides is true. nil lets the key decide.
+	// partition, if not nil, is that of all records.
 	partition *int32
-	overrides bool
 	now       bool // the lines' timestamps are dropped
 	target    *target
 }
@@ -38,7 +37,7 @@ type parser struct {
 var errBlank = errors.New("the line is blank")
 
 func newParser(c *short.Call) (_ *parser, err error) {
-	p := &parser{input: c.Get("input"), tombstones: c.Has("tombstone"), overrides: c.Has("partition"), now: c.Has("now")}
+	p := &parser{input: c.Get("input"), tombstones: c.Has("tombstone"), now: c.Has("now")}
 	if p.tombstones {
 		p.warnOfNull = c.Warnf
 	}
@@ -56,7 +55,7 @@ func newParser(c *short.Call) (_ *parser, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if p.overrides && c.Get("partition") != "auto" {
+	if c.Has("partition") && c.Get("partition") != "auto" {
 		n, err := c.Int("partition", 0, math.MaxInt32)
 		if err != nil {
 			return nil, err
@@ -110,11 +109,12 @@ func (p *parser) parse(ctx context.Context, line []byte) (record client.Producer
 		return record, err
 	}
 	record.Topic = p.reader.Topic
-	if p.overrides {
+	if p.partition != nil {
 		record.Partition = p.partition
 	} else if record.Partition != nil {
-		record.Partition = p.target.place(record.Key, record.Partition)
+		record.Partition = p.target.place(record.Key, *record.Partition)
 	}
+	p.target.compare(ctx, record)
 	if p.now {
 		record.Timestamp = time.Time{}
 	} else if !record.Timestamp.IsZero() {

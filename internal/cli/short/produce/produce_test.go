@@ -86,7 +86,10 @@ func (c cluster) register(subject string, kind schemas.Type, text string) string
 
 func (c cluster) run(command short.Command, input string, args ...string) (stdout, stderr string, exit int) {
 	var out, errs strings.Builder
-	exit = short.Run(command, append(args, "-b", c.address, "--registry", c.registry), tool.IO{Context: c.Context(), Stdin: strings.NewReader(input), Stdout: &out, Stderr: &errs})
+	if c.registry != "" {
+		args = append(args, "--registry", c.registry)
+	}
+	exit = short.Run(command, append(args, "-b", c.address), tool.IO{Context: c.Context(), Stdin: strings.NewReader(input), Stdout: &out, Stderr: &errs})
 	return out.String(), errs.String(), exit
 }
 
@@ -244,11 +247,13 @@ func TestLinesThatDoNotSuitTheTopicGetAWarning(t *testing.T) {
 		return slices.ContainsFunc(entries, func(e client.ConfigEntry) bool { return e.Name == "retention.ms" && !strings.HasPrefix(e.Value, "-") })
 	})
 	c.register("t-value", schemas.Avro, `"int"`)
+	c.register("empty-value", schemas.Avro, `"int"`)
+	c.createTopic("empty", 1)
 	for _, test := range []struct{ input, args, warning string }{
 		{input: `{"value":1,"timestamp":1000}`, args: "t", warning: "add --now"},
 		{input: `{"value":1,"timestamp":1000}`, args: "t --now"},
 		{input: `{"value":1,"timestamp":1000}`, args: "copy"},
-		{input: `{"value":1,"valueFormat":"json"}`, args: "t", warning: "--schema latest encodes"},
+		{input: `{"value":1,"valueFormat":"json"}`, args: "empty", warning: "--schema latest encodes"},
 		{input: `{"value":1,"valueFormat":"json"}`, args: "copy"},
 	} {
 		_, stderr, exit := c.run(produce.Command(), test.input+"\n"+test.input, append(strings.Fields(test.args), "-i", "json")...)

@@ -130,6 +130,7 @@ func (s *sender) delivered(number int64, sent outline, err error) {
 
 // finish waits for the records that were sent, and reports the result (invariant 1).
 func (s *sender) finish(unread error) error {
+	s.parser.target.lines.finish()
 	_ = s.producer.Flush(s.Context) // it fails only for an interrupt, and the callbacks have every outcome
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.Context), interruptGrace)
 	defer cancel()
