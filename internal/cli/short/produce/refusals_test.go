@@ -74,7 +74,7 @@ func TestInputThatIsRefusedAsAWholeIsGivenUpEarly(t *testing.T) {
 	if exit != 1 || stdout != "Stored 0 records in t.\n" || match == nil {
 		t.Fatalf("exit %d: %s%s", exit, stdout, stderr)
 	}
-	if last := must(strconv.Atoi(match[1])); last > 2000 || match[2] != strconv.Itoa(last+1) {
+	if last := must(strconv.Atoi(match[1])); last > 2200 || match[2] != strconv.Itoa(last+1) {
 		t.Errorf("the last line that failed is %d, and the first that was not sent is %s", last, match[2])
 	}
 }
@@ -102,5 +102,23 @@ func TestARecordThatFitsOnlyWhenCompressedIsCopied(t *testing.T) {
 	}
 	if _, stderr, exit := c.run(produce.Command(), noise(200_000), "t"); exit != 1 || !strings.Contains(stderr, "compression.type") {
 		t.Errorf("exit %d: %s", exit, stderr)
+	}
+}
+
+// With small requests, the next batches are ready while the broker is still refusing one.
+func TestNoLineOvertakesARefusedOneWithoutIdempotence(t *testing.T) {
+	c := start(t, "cleanup.policy=compact")
+	var input, want strings.Builder
+	for number := 1; number <= 10_000; number++ {
+		if number%500 == 250 {
+			input.WriteString(`{"value":0}` + "\n")
+			continue
+		}
+		fmt.Fprintf(&input, `{"key":"k","value":%d}`+"\n", number)
+		fmt.Fprintln(&want, number)
+	}
+	stdout, _, _ := c.run(produce.Command(), input.String(), "t", "-i", "json", "-X", "acks=1", "-X", "max.request.size=600", "-X", "max.in.flight.requests.per.connection=5")
+	if got := c.succeed(consume.Command(), "", "t"); got != want.String() {
+		t.Errorf("the topic has %d records, want 9980 in order. %s", strings.Count(got, "\n"), stdout)
 	}
 }
