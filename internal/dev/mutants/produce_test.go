@@ -35,8 +35,8 @@ var produceFaults = []fault{
 	{
 		name:    "refused_input_sent_to_its_end",
 		file:    produceDir + "/sender.go",
-		is:      "if s.round.sent < s.round.length {",
-		becomes: "if s.round.sent < s.round.length || PLANTED {",
+		is:      "if s.pending.Load() >= s.pendingLimit() {",
+		becomes: "if s.pending.Load() >= s.pendingLimit() && !PLANTED {",
 		test:    "TestInputThatIsRefusedAsAWholeIsGivenUpEarly",
 	},
 	{

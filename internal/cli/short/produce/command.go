@@ -80,7 +80,7 @@ func send(c *short.Call, p *parser, input io.Reader) error {
 	if err != nil {
 		return err
 	}
-	s := &sender{IO: c.IO, producer: producer, parser: p, oversized: oversized, failures: failures{io: c.IO}, round: round{length: minRound}}
+	s := &sender{IO: c.IO, producer: producer, parser: p, oversized: oversized, failures: failures{io: c.IO}}
 	source := &interruptible{ctx: c.Context, source: input}
 	if p.input == "raw" {
 		return s.finish(s.sendWhole(source))

@@ -26,7 +26,7 @@ type failures struct {
 	mu    sync.Mutex
 	count int64 // guarded by mu
 	// unexplained are the lines after the first maxFailures. They were on their way when the reading stopped, so
-	// they are at most maxRound. Guarded by mu.
+	// they are at most maxPending. Guarded by mu.
 	unexplained []int64
 }
 

@@ -19,8 +19,8 @@ const (
 	maxRecordBytes = 32 << 20
 	// interruptGrace is how long the records that were read before an interrupt may still take.
 	interruptGrace = 5 * time.Second
-	// minRound and maxRound bound the records that are sent before all of them are awaited.
-	minRound, maxRound = 2_000, 16_000
+	// minPending and maxPending bound the limit on the records whose outcome is not known yet.
+	minPending, maxPending = 2_000, 16_000
 	// smallRecordBytes is the size up to which a record is taken to fit any topic, without a request for its limit.
 	smallRecordBytes = 256
 )
@@ -31,17 +31,11 @@ type sender struct {
 	producer  *client.Producer
 	parser    *parser
 	oversized *oversizeCompressor
-	round     round
 	// The producer's callbacks change these too.
-	stored   atomic.Int64
-	failures failures
-	refusal  atomic.Pointer[error] // the first failure of the producer
+	stored, pending atomic.Int64
+	failures        failures
+	refusal         atomic.Pointer[error] // the first failure of the producer
 }
-
-// round is the records that have been sent since all were last awaited. Each record that a broker refuses takes a
-// round trip of its own. If all are refused, as by a compacted topic for lines without keys, a full buffer of them
-// would take minutes. So rounds start short, and grow until the broker refuses a record.
-type round struct{ sent, length int }
 
 // sendAll returns an error if it has not read all lines.
 func (s *sender) sendAll(lines *textfile.Lines) error {
@@ -106,19 +100,25 @@ func (s *sender) sendRecord(number int64, record client.ProducerRecord) {
 	if sent.size > smallRecordBytes {
 		s.oversized.limit.Store(s.parser.target.config().maxMessageBytes())
 	}
+	s.pending.Add(1)
 	s.producer.Send(s.Context, record, func(_ client.RecordMetadata, err error) { s.delivered(number, sent, err) })
-	s.round.sent++
-	if s.round.sent < s.round.length {
-		return
-	}
-	_ = s.producer.Flush(s.Context) // it fails only for an interrupt, which ends the reading too
-	s.round = round{length: min(2*s.round.length, maxRound)}
-	if s.refusal.Load() != nil {
-		s.round.length = minRound
+	if s.pending.Load() >= s.pendingLimit() {
+		_ = s.producer.Flush(s.Context) // it fails only for an interrupt, which ends the reading too
 	}
 }
 
+// pendingLimit returns how far the reading may run ahead of the broker. Each record that a broker refuses takes a
+// round trip of its own. If all are refused, as by a compacted topic for lines without keys, a full buffer of them
+// would take minutes. So the limit starts low, and grows until the broker refuses a record.
+func (s *sender) pendingLimit() int64 {
+	if s.refusal.Load() != nil {
+		return minPending
+	}
+	return min(minPending+s.stored.Load(), maxPending)
+}
+
 func (s *sender) delivered(number int64, sent outline, err error) {
+	defer s.pending.Add(-1)
 	if err == nil {
 		s.stored.Add(1)
 		return
