@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/config"
 	"barnabas/internal/services/console/access"
+	"barnabas/internal/services/console/backend"
 	"barnabas/internal/services/console/copying"
 	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
@@ -26,7 +27,7 @@ func (r rig) put(records ...*kgo.Record) (job copying.Job) {
 	r.t.Helper()
 	r.check(r.engine().ProduceSync(r.t.Context(), records...).FirstErr())
 	for _, record := range records {
-		job.Records = append(job.Records, copying.Source{Partition: record.Partition, Offset: record.Offset, TimestampMs: new(record.Timestamp.UnixMilli())})
+		job.Records = append(job.Records, backend.Source{Partition: record.Partition, Offset: record.Offset, TimestampMs: new(record.Timestamp.UnixMilli())})
 	}
 	return job
 }
@@ -87,7 +88,7 @@ func TestACopyHasTheBytesAndTheOrderOfItsRecords(t *testing.T) {
 		record.Timestamp = old
 	}
 	all := r.put(records...).Records
-	job := copying.Job{Records: []copying.Source{all[302], all[2], all[0], all[150], all[1], all[0]}, KeepTimestamps: true}
+	job := copying.Job{Records: []backend.Source{all[302], all[2], all[0], all[150], all[1], all[0]}, KeepTimestamps: true}
 	if preview := r.previewCopy("from", "to", &job); preview.Partitioning != "same" || len(preview.Warnings) > 0 || len(r.contents("to", 1)) > 0 {
 		t.Fatalf("the preview is %+v, or it wrote records", preview)
 	}
@@ -132,7 +133,7 @@ func TestACopyWritesNothingThatItsPreviewDidNotShow(t *testing.T) {
 	r.previewCopy("from", "other", &good)
 	r.refuses(409, "not those of the preview", "POST", path, good)
 	r.refuses(404, "There is no topic", "POST", "/api/topics/from/copy-preview?to=typo", good)
-	r.refuses(400, "Select 1 to", "POST", path, copying.Job{Records: make([]copying.Source, 2001)})
+	r.refuses(400, "Select 1 to", "POST", path, copying.Job{Records: make([]backend.Source, 2001)})
 
 	transactional := r.engine(kgo.TransactionalID("t"))
 	aborted := &kgo.Record{Topic: "from"}
@@ -143,12 +144,12 @@ func TestACopyWritesNothingThatItsPreviewDidNotShow(t *testing.T) {
 	r.check(transactional.BeginTransaction())
 	r.check(transactional.ProduceSync(t.Context(), open).FirstErr())
 	r.refuses(400, "Only brokers write", "POST", "/api/topics/from/copy-preview?to=__transaction_state", good)
-	for _, bad := range []copying.Source{{Offset: aborted.Offset}, {Offset: open.Offset}, {Offset: 99}, {Offset: -1}} {
-		job := copying.Job{Records: append([]copying.Source{bad}, good.Records...)}
+	for _, bad := range []backend.Source{{Offset: aborted.Offset}, {Offset: open.Offset}, {Offset: 99}, {Offset: -1}} {
+		job := copying.Job{Records: append([]backend.Source{bad}, good.Records...)}
 		r.previewCopy("from", "to", &job)
 		r.refuses(409, "no committed record", "POST", path, job)
 	}
-	replaced := copying.Job{Records: []copying.Source{{TimestampMs: new(int64(7))}}}
+	replaced := copying.Job{Records: []backend.Source{{TimestampMs: new(int64(7))}}}
 	r.previewCopy("from", "to", &replaced)
 	r.refuses(409, "Another record is now at this offset", "POST", path, replaced)
 

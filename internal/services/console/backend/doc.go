@@ -13,6 +13,7 @@
 //	cache.go     Cached and State
 //	metadata.go  brokers and topics, from a broker that responds
 //	cluster.go   offsets and sizes that do not wait for a broker that is down
+//	records.go   the whole records at selected offsets
 //	configs.go   the configuration of a topic or a broker
 //	service.go   requests to the schema registry and to Connect
 //	errors.go    Kafka's errors as HTTP errors

@@ -12,7 +12,6 @@
 // Files:
 //
 //	routes.go        routes and requests
-//	read.go          reading the selected records
 //	dead_letters.go  the headers that name a dead letter's origin
 //	plan.go          the destination of each record
 //	warnings.go      what the preview says about a destination

@@ -1,13 +1,11 @@
 package copying
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -69,16 +67,12 @@ func makePlan(ctx context.Context, r *backend.Request, job Job) (*plan, error) {
 			return nil, err
 		}
 	}
-	compare := func(a, b Source) int {
-		return cmp.Or(cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Offset, b.Offset))
-	}
-	sources := slices.CompactFunc(slices.SortedFunc(slices.Values(job.Records), compare), func(a, b Source) bool { return compare(a, b) == 0 })
-	records, err := readRecords(ctx, r.Session, source, sources)
+	selected, err := r.ReadSelected(ctx, source, job.Records, backend.ReadCommitted)
 	if err != nil {
 		return nil, err
 	}
-	for _, at := range sources {
-		step := p.newStep(at, records[position{partition: at.Partition, offset: at.Offset}])
+	for _, at := range selected {
+		step := p.newStep(at)
 		if step.Problem == "" && job.SendBack {
 			err = p.sendBack(ctx, r.Session, &step)
 		} else if step.Problem == "" {
@@ -87,7 +81,7 @@ func makePlan(ctx context.Context, r *backend.Request, job Job) (*plan, error) {
 		if err != nil {
 			return nil, err
 		}
-		step.Bytes = sizeOf(step.record.Key, step.record.Value, step.record.Headers)
+		step.Bytes = backend.RecordBytes(step.record.Key, step.record.Value, step.record.Headers)
 		p.steps = append(p.steps, step)
 	}
 	return p, nil
@@ -114,12 +108,13 @@ func (p *plan) chooseTopic(ctx context.Context, s *backend.Session, name string)
 	return nil
 }
 
-func (p *plan) newStep(at Source, record *client.Record) Step {
+func (p *plan) newStep(at backend.Selected) Step {
+	record := at.Record
 	step := Step{Partition: at.Partition, Offset: at.Offset}
 	switch {
 	case record == nil:
 		step.Problem = "There is no committed record at this offset. It was deleted or aborted, or a transaction at or before it is still open."
-	case at.TimestampMs != nil && *at.TimestampMs != record.Timestamp.UnixMilli():
+	case at.IsReplaced():
 		step.Problem = "Another record is now at this offset. Search again."
 	default:
 		step.record = client.ProducerRecord{Key: record.Key, Value: record.Value, Headers: record.Headers}
@@ -199,7 +194,7 @@ func (step *Step) route(to destination, partition int32) {
 	} else if partition < 0 && count > 0 {
 		partition = int32(kgo.StickyKeyPartitioner(nil).ForTopic(*to.Topic).Partition(&kgo.Record{Key: step.record.Key}, count))
 	}
-	if err := checkLeader(to.MetadataResponseTopic, partition); err != nil {
+	if err := backend.CheckLeader(to.MetadataResponseTopic, partition); err != nil {
 		step.Problem = err.Error()
 		return
 	}

@@ -8,12 +8,8 @@ import (
 	"barnabas/internal/services/console/backend"
 )
 
-const (
-	// maxRecords is the length of the console's list. maxBytes bounds the memory of one request.
-	maxRecords, maxBytes = 2000, 64 << 20
-	// Together these stay below the 60 s after which common reverse proxies give up.
-	planTimeout, writeTimeout = 20 * time.Second, 20 * time.Second
-)
+// Together these stay below the 60 s after which common reverse proxies give up.
+const planTimeout, writeTimeout = 20 * time.Second, 20 * time.Second
 
 // Routes returns the area's routes. They set their own time limits.
 func Routes() []backend.Route {
@@ -29,7 +25,7 @@ func Routes() []backend.Route {
 
 // Job says what to copy, and how.
 type Job struct {
-	Records []Source `json:"records"`
+	Records []backend.Source `json:"records"`
 	// SendBack takes each record's destination from its headers.
 	SendBack bool `json:"sendBack"`
 	// Partitioning is same, key, or empty for same if both topics have equally many partitions.
@@ -41,18 +37,10 @@ type Job struct {
 	Digest string `json:"digest"`
 }
 
-// Source is a record of the topic in the path.
-type Source struct {
-	Partition int32 `json:"partition"`
-	Offset    int64 `json:"offset"`
-	// TimestampMs, if given, must be the record's. It detects a topic that was created again.
-	TimestampMs *int64 `json:"timestampMs,omitempty"`
-}
-
 func (j Job) check(to string) error {
 	switch {
-	case len(j.Records) == 0 || len(j.Records) > maxRecords:
-		return httpd.Errorf(400, "Select 1 to %d records.", maxRecords)
+	case len(j.Records) == 0 || len(j.Records) > backend.MaxSelectedRecords:
+		return httpd.Errorf(400, "Select 1 to %d records.", backend.MaxSelectedRecords)
 	case j.SendBack && (to != "" || j.Partitioning != ""):
 		return httpd.Errorf(400, "A dead letter is sent back to the topic and partition that its headers name. Leave out to and partitioning.")
 	case !j.SendBack && j.KeepFailureHeaders:

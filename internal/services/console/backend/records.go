@@ -1,7 +1,8 @@
-package copying
+package backend
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -11,11 +12,44 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/httpd"
-	"barnabas/internal/services/console/backend"
 )
 
-// headerOverhead is what a header costs in memory beyond its bytes.
-const headerOverhead = 48
+const (
+	// MaxSelectedRecords is the length of the console's list.
+	MaxSelectedRecords = 2000
+	// MaxSelectedBytes bounds the memory of the records that one request reads.
+	MaxSelectedBytes = 64 << 20
+	// headerOverhead is what a header costs in memory beyond its bytes.
+	headerOverhead = 48
+)
+
+// Isolation is a value of the consumer's isolation.level.
+type Isolation string
+
+// ReadCommitted leaves out the records of aborted and open transactions, and ReadUncommitted includes them.
+const (
+	ReadCommitted   Isolation = "read_committed"
+	ReadUncommitted Isolation = "read_uncommitted"
+)
+
+// Source is a record of the topic in a request's path.
+type Source struct {
+	Partition int32 `json:"partition"`
+	Offset    int64 `json:"offset"`
+	// TimestampMs, if given, must be the record's. It detects a topic that was created again.
+	TimestampMs *int64 `json:"timestampMs,omitempty"`
+}
+
+// Selected is a source with the record at its offset.
+type Selected struct {
+	Source
+	Record *client.Record // nil if the offset has none
+}
+
+// IsReplaced reports whether the offset has another record than the one that was selected.
+func (s Selected) IsReplaced() bool {
+	return s.Record != nil && s.TimestampMs != nil && *s.TimestampMs != s.Record.Timestamp.UnixMilli()
+}
 
 type position struct {
 	partition int32
@@ -30,18 +64,35 @@ type selection struct {
 	bytes  int
 }
 
-// readRecords returns the committed records at the given positions, which are sorted. A position
-// without one is left out.
-func readRecords(ctx context.Context, s *backend.Session, topic kmsg.MetadataResponseTopic, sources []Source) (map[position]*client.Record, error) {
+// ReadSelected returns each source once, with its whole record, in the order of partitions and offsets.
+// It fails if the records have more than MaxSelectedBytes. The caller holds a slot from StartScan.
+func (s *Session) ReadSelected(ctx context.Context, topic kmsg.MetadataResponseTopic, sources []Source, isolation Isolation) ([]Selected, error) {
+	compare := func(a, b Source) int {
+		return cmp.Or(cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Offset, b.Offset))
+	}
+	sources = slices.CompactFunc(slices.SortedFunc(slices.Values(sources), compare), func(a, b Source) bool { return compare(a, b) == 0 })
+	found, err := s.readRecords(ctx, topic, sources, isolation)
+	if err != nil {
+		return nil, err
+	}
+	selected := make([]Selected, len(sources))
+	for i, source := range sources {
+		selected[i] = Selected{Source: source, Record: found[position{partition: source.Partition, offset: source.Offset}]}
+	}
+	return selected, nil
+}
+
+// readRecords returns the records of sorted sources. A source without one is left out.
+func (s *Session) readRecords(ctx context.Context, topic kmsg.MetadataResponseTopic, sources []Source, isolation Isolation) (map[position]*client.Record, error) {
 	sel := selection{wanted: map[client.TopicPartition][]int64{}, found: map[position]*client.Record{}}
 	for _, source := range sources {
 		p := client.TopicPartition{Topic: *topic.Topic, Partition: source.Partition}
-		if err := checkLeader(topic, p.Partition); err != nil {
+		if err := CheckLeader(topic, p.Partition); err != nil {
 			return nil, err
 		}
 		sel.wanted[p] = append(sel.wanted[p], source.Offset)
 	}
-	consumer, err := s.NewConsumer(client.Properties{"isolation.level": "read_committed", "max.partition.fetch.bytes": "131072", "fetch.max.wait.ms": "50"})
+	consumer, err := s.NewConsumer(client.Properties{"isolation.level": string(isolation), "max.partition.fetch.bytes": "131072", "fetch.max.wait.ms": "50"})
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +116,8 @@ func readRecords(ctx context.Context, s *backend.Session, topic kmsg.MetadataRes
 	return sel.found, sel.read(ctx, consumer)
 }
 
-func checkLeader(topic kmsg.MetadataResponseTopic, partition int32) error {
+// CheckLeader fails if a topic lacks a partition, or that partition has no leader.
+func CheckLeader(topic kmsg.MetadataResponseTopic, partition int32) error {
 	i := slices.IndexFunc(topic.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return p.Partition == partition })
 	switch {
 	case i < 0:
@@ -108,11 +160,14 @@ func (sel *selection) keep(r *client.Record) error {
 	if _, wanted := slices.BinarySearch(sel.wanted[client.TopicPartition{Topic: r.Topic, Partition: r.Partition}], r.Offset); !wanted {
 		return nil
 	}
-	sel.bytes += sizeOf(r.Key, r.Value, r.Headers) + headerOverhead*len(r.Headers)
-	if sel.bytes > maxBytes {
-		return httpd.Errorf(400, "The selected records have more than %d MiB. Select fewer.", maxBytes>>20)
+	sel.bytes += RecordBytes(r.Key, r.Value, r.Headers) + headerOverhead*len(r.Headers)
+	if sel.bytes > MaxSelectedBytes {
+		return httpd.Errorf(400, "The selected records have more than %d MiB. Select fewer.", MaxSelectedBytes>>20)
 	}
-	kept := &client.Record{Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value), Timestamp: r.Timestamp}
+	kept := &client.Record{
+		Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Timestamp: r.Timestamp,
+		Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value),
+	}
 	for _, h := range r.Headers {
 		kept.Headers = append(kept.Headers, client.Header{Key: h.Key, Value: bytes.Clone(h.Value)})
 	}
@@ -135,7 +190,8 @@ func (sel *selection) advance(consumer *client.Consumer, p client.TopicPartition
 	return nil
 }
 
-func sizeOf(key, value []byte, headers []client.Header) int {
+// RecordBytes returns the size of a record's key, value and headers.
+func RecordBytes(key, value []byte, headers []client.Header) int {
 	size := len(key) + len(value)
 	for _, h := range headers {
 		size += len(h.Key) + len(h.Value)
