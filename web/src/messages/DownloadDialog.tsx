@@ -1,13 +1,35 @@
 import { useEffect, useRef, useState } from 'react';
-import { Button, Dialog, download, downloadCsv, ErrorNotice, Notice, plural, Progress, SelectField, useAction } from '../ui';
-import { type Datum, type Formats, type Message, readRecord } from './record';
+import {
+  Button,
+  Dialog,
+  download,
+  downloadCsv,
+  ErrorNotice,
+  Notice,
+  plural,
+  Progress,
+  SelectField,
+  Spinner,
+  toast,
+  useAction,
+} from '../ui';
+import { type Datum, type Formats, type Message, readLines, readRecord } from './record';
 
 /** Bounds the text of one download, which the browser holds in memory. */
 const MAX_CHARACTERS = 64 << 20;
 
 const KINDS = [
-  { value: 'jsonl', label: 'JSON, one record per line' },
-  { value: 'csv', label: 'CSV' },
+  {
+    value: 'lines',
+    label: 'JSON lines, as barnabas consume prints them',
+    hint: 'Exact records, by partition and offset. barnabas produce writes them back unchanged.',
+  },
+  {
+    value: 'jsonl',
+    label: 'JSON with keys and values as strings',
+    hint: 'One record per line, in the order of the list. It has the text that is shown, which may not determine the stored bytes.',
+  },
+  { value: 'csv', label: 'CSV', hint: 'A cell that a spreadsheet would run as a formula gets a leading apostrophe.' },
 ];
 
 const textOf = (datum: Datum) => (datum.format === 'null' ? null : datum.text);
@@ -45,6 +67,7 @@ export function DownloadDialog({
   topic,
   messages,
   omissions,
+  committed,
   formats,
   onClose,
 }: {
@@ -52,27 +75,38 @@ export function DownloadDialog({
   messages: Message[];
   /** What the records lack of the search's whole result. */
   omissions: string[];
+  /** The search has left out aborted and open transactions. */
+  committed: boolean;
   formats: Formats;
   onClose: () => void;
 }) {
-  const [kind, setKind] = useState('jsonl');
+  const [kind, setKind] = useState('lines');
   const [done, setDone] = useState(0);
   const running = useRef<AbortController>(null);
   useEffect(() => () => running.current?.abort(), []);
+  const name = omissions.length > 0 ? `${topic}-partial` : topic;
+  async function saveLines(signal: AbortSignal) {
+    const { lines, undecoded } = await readLines(topic, messages, formats, signal);
+    download(`${name}.jsonl`, [lines]);
+    if (undecoded > 0) toast(`Downloaded. The file has ${plural(undecoded, 'record')} as text or hex, because decoding failed.`);
+  }
+  async function saveFlat(signal: AbortSignal) {
+    const records = [];
+    let characters = 0;
+    for (const shown of messages) {
+      // The list has only the beginning of a large record.
+      const m = shown.truncated ? await readRecord(topic, shown.partition, shown.offset, formats, signal) : shown;
+      characters += m.key.text.length + m.value.text.length + m.headers.reduce((n, h) => n + h.value.text.length, 0);
+      if (m.truncated || characters > MAX_CHARACTERS)
+        throw new Error('The records are too large to download here. Choose fewer, or use barnabas consume.');
+      setDone(records.push(flatten(m)));
+    }
+    save(name, kind, records);
+  }
   const action = useAction(
-    async () => {
-      const { signal } = (running.current = new AbortController());
-      const records = [];
-      let characters = 0;
-      for (const shown of messages) {
-        // The list has only the beginning of a large record.
-        const m = shown.truncated ? await readRecord(topic, shown.partition, shown.offset, formats, signal) : shown;
-        characters += m.key.text.length + m.value.text.length + m.headers.reduce((n, h) => n + h.value.text.length, 0);
-        if (m.truncated || characters > MAX_CHARACTERS)
-          throw new Error('The records are too large to download here. Choose fewer, or use barnabas console-consumer.');
-        setDone(records.push(flatten(m)));
-      }
-      save(omissions.length > 0 ? `${topic}-partial` : topic, kind, records);
+    () => {
+      running.current = new AbortController();
+      return (kind === 'lines' ? saveLines : saveFlat)(running.current.signal);
     },
     { onSuccess: onClose },
   );
@@ -101,9 +135,15 @@ export function DownloadDialog({
         options={KINDS}
         value={kind}
         onChange={setKind}
-        hint={kind === 'csv' && 'A cell that a spreadsheet would run as a formula gets a leading apostrophe.'}
+        hint={KINDS.find(({ value }) => value === kind)?.hint}
       />
-      {action.isPending && <Progress label="Records read" value={done} max={messages.length} />}
+      {!committed && (
+        <p className="field-hint">
+          Like the list, the file includes any records of aborted and open transactions. To leave them out, choose “Only committed
+          transactions” under “More options”.
+        </p>
+      )}
+      {action.isPending && (kind === 'lines' ? <Spinner /> : <Progress label="Records read" value={done} max={messages.length} />)}
       <ErrorNotice error={action.error} />
     </Dialog>
   );

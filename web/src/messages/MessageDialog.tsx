@@ -55,9 +55,7 @@ export function MessageDialog({ topic, partition, offset, formats, onClose, onPr
             <div className="muted">
               {formatTime(m.timestampMs, 'ms')} local time · timestamp {m.timestampMs}
             </div>
-            {m.truncated && (
-              <Notice tone="warn">The record is too large to show completely. Read it with barnabas console-consumer.</Notice>
-            )}
+            {m.truncated && <Notice tone="warn">The record is too large to show completely. Read it with barnabas consume.</Notice>}
             <Part label="Key" datum={m.key} />
             <Part label="Value" datum={m.value} />
             {m.headers.length > 0 && (

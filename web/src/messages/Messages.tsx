@@ -122,7 +122,15 @@ export function Messages({ topic, partitions }: { topic: string; partitions: num
           onProduced={live ? undefined : restart}
         />
       )}
-      {downloaded && <DownloadDialog topic={topic} {...downloaded} formats={formats} onClose={() => setDownloaded(undefined)} />}
+      {downloaded && (
+        <DownloadDialog
+          topic={topic}
+          {...downloaded}
+          committed={query.committed}
+          formats={formats}
+          onClose={() => setDownloaded(undefined)}
+        />
+      )}
     </>
   );
 }

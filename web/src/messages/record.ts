@@ -1,4 +1,4 @@
-import { api } from '../ui';
+import { api, request } from '../ui';
 import type { Definitions } from './definitions';
 
 export interface Datum {
@@ -58,4 +58,14 @@ export const schemaName = ({ schemaId, schemaGuid }: Datum) =>
 export function readRecord(topic: string, partition: number | string, offset: number | string, formats: Formats, signal?: AbortSignal) {
   const path = `/api/topics/${encodeURIComponent(topic)}/records/${Number(partition)}/${Number(offset)}`;
   return api<Message>('POST', path, { body: formats, signal });
+}
+
+/** Reads the lines that consume prints for records. They stay bytes, because parsing them would round large numbers. */
+export async function readLines(topic: string, messages: Message[], formats: Formats, signal: AbortSignal) {
+  const records = messages.map(({ partition, offset, timestampMs }) => ({ partition, offset, timestampMs }));
+  const response = await request('POST', `/api/topics/${encodeURIComponent(topic)}/download`, { body: { records, ...formats }, signal });
+  const lines = await response.blob().catch(() => {
+    throw new Error('Nothing was downloaded, because the connection to the console’s server was lost.');
+  });
+  return { lines, undecoded: Number(response.headers.get('Barnabas-Undecoded-Records')) };
 }

@@ -10,6 +10,7 @@
 //  3. A live tail sends a bounded number of previews per second, and counts what it leaves out.
 //  4. The problems and absent offsets of an update are those that its cursor has passed, so the counts of
 //     all pages add up. Scanned records and bytes are the work done, some of which a later page repeats.
+//  5. A download has the whole line of every selected record, or it fails and has none.
 //
 // Files:
 //
@@ -25,6 +26,7 @@
 //	search.go     searching forwards and backwards
 //	lookahead.go  applying the filter on several cores
 //	tail.go       the live tail
+//	download.go   selected records as the JSON lines of consume
 //	encode.go     typed text as bytes; examples
 //	produce.go    writing one record
 package messages
