@@ -195,3 +195,21 @@ test('Copy takes the whole of a value that is shown in part', async ({ page, con
   await page.getByRole('dialog').getByRole('button', { name: 'Copy', exact: true }).click();
   await expect.poll(async () => (await page.evaluate(() => navigator.clipboard.readText())) === value).toBe(true);
 });
+
+test('control characters in text are shown as escapes, and are copied as they are', async ({ page, context }) => {
+  const topic = unique('logs');
+  const value = '\x1b[31merror\x1b[0m in \u202egnp.exe';
+  const shown = String.raw`\u001b[31merror\u001b[0m in \u202egnp.exe`;
+  await createTopic(topic);
+  await produce(topic, [`note:a\u202eb\t{"id":"\u0085"}\t${value}`], WITH_KEYS);
+  await context.grantPermissions(['clipboard-read', 'clipboard-write']);
+  await page.goto(`/topics/${topic}?valueFormat=text`);
+  await expect(rows(page).locator('code')).toHaveText([String.raw`{"id":"\u0085"}`, shown]);
+  await rows(page).click();
+  const dialog = page.getByRole('dialog');
+  await expect(dialog.getByRole('group', { name: 'Value', exact: true })).toHaveText(shown);
+  await expect(dialog.locator('.control')).toHaveText(['0085', '001b', '001b', '202e', '202e'].map((code) => `\\u${code}`));
+  await checkScreen(page, 'message-control');
+  await dialog.getByRole('button', { name: 'Copy', exact: true }).last().click();
+  await expect.poll(() => page.evaluate(() => navigator.clipboard.readText())).toBe(value);
+});

@@ -1,5 +1,5 @@
 import { useState } from 'react';
-import { Button, Checkbox, Dialog, formatCount, SearchBox } from '../ui';
+import { Button, Checkbox, Dialog, formatCount, SearchBox, visible } from '../ui';
 import { DEFAULT_COLUMNS, fieldsOf, MAX_COLUMNS } from './columns';
 import type { Message } from './record';
 
@@ -54,7 +54,7 @@ export function ColumnsDialog({
           <Checkbox
             key={name}
             label={name}
-            hint={example.slice(0, 80)}
+            hint={visible(example.slice(0, 80))}
             checked={columns.includes(name)}
             disabled={columns.length === (columns.includes(name) ? 1 : MAX_COLUMNS)}
             onChange={(shown) => toggle(name, shown)}

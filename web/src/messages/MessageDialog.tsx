@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { Download, Send } from 'lucide-react';
-import { Badge, Button, Code, Dialog, download, formatBytes, formatCount, formatTime, Loaded, Notice, Table } from '../ui';
+import { Badge, Button, Code, Dialog, download, formatBytes, formatCount, formatTime, Loaded, Notice, Table, visible } from '../ui';
 import { type Draft, draftOf, hasSchema } from './draft';
 import { type Datum, FORMAT_NAMES, type Formats, isJson, readRecord, schemaName } from './record';
 
@@ -64,8 +64,8 @@ export function MessageDialog({ topic, partition, offset, formats, onClose, onPr
                 rows={m.headers.map((header, index) => ({ ...header, index }))}
                 rowKey={(h) => h.index}
                 columns={[
-                  { header: 'Header', width: '30%', cell: (h) => <code>{h.name}</code> },
-                  { header: 'Value', cell: (h) => <code>{h.value.text}</code> },
+                  { header: 'Header', width: '30%', cell: (h) => <code>{visible(h.name)}</code> },
+                  { header: 'Value', cell: (h) => <code>{visible(h.value.text)}</code> },
                   { header: 'Format', right: true, cell: (h) => <Badge>{FORMAT_NAMES[h.value.format]}</Badge> },
                 ]}
               />

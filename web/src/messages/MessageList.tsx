@@ -1,6 +1,6 @@
 import { useVirtualizer } from '@tanstack/react-virtual';
 import { useLayoutEffect, useRef } from 'react';
-import { formatBytes, formatTime, UNKNOWN } from '../ui';
+import { formatBytes, formatTime, UNKNOWN, visible } from '../ui';
 import { fieldsOf } from './columns';
 import { idOf, type Selection } from './selection';
 import { type Datum, FORMAT_NAMES, type Message } from './record';
@@ -31,14 +31,14 @@ function widthOf(column: string, messages: Message[]) {
 
 function Preview({ datum }: { datum: Datum }) {
   if (datum.bytes === 0) return <i className="muted">{datum.format === 'null' ? 'null' : 'empty'}</i>;
-  return <code>{datum.text.slice(0, SHOWN_CHARACTERS)}</code>;
+  return <code>{visible(datum.text.slice(0, SHOWN_CHARACTERS))}</code>;
 }
 
 function Cell({ message, column }: { message: Message; column: string }) {
   const datum = datumOf(message, column);
   if (datum) return <Preview datum={datum} />;
   const text = fieldsOf(message).get(column);
-  if (text !== undefined) return <code>{text.slice(0, SHOWN_CHARACTERS)}</code>;
+  if (text !== undefined) return <code>{visible(text.slice(0, SHOWN_CHARACTERS))}</code>;
   return <i className="muted">{message.truncated ? 'not loaded' : UNKNOWN}</i>;
 }
 

@@ -1,6 +1,7 @@
 import { Check, Copy } from 'lucide-react';
 import { type ReactNode, useMemo, useState } from 'react';
 import { Button } from './button';
+import { visible } from './visible';
 
 const MAX_HIGHLIGHTED = 100_000;
 const MAX_INDENT = 32;
@@ -28,7 +29,7 @@ function highlight(json: string): ReactNode[] {
     if (token === ':') return ': ';
     return (
       <span key={i} className={tokens[i + 1] === ':' ? 'json-key' : token.startsWith('"') ? 'json-string' : 'json-literal'}>
-        {token}
+        {visible(token)}
       </span>
     );
   });
@@ -44,7 +45,7 @@ interface CodeProps {
 
 export function Code({ label, json, children, whole = children }: CodeProps) {
   const [copied, setCopied] = useState<string>();
-  const content = useMemo(() => (json && children.length <= MAX_HIGHLIGHTED ? highlight(children) : children), [json, children]);
+  const content = useMemo(() => (json && children.length <= MAX_HIGHLIGHTED ? highlight(children) : visible(children)), [json, children]);
   return (
     <div className="code">
       <pre tabIndex={0} role="group" aria-label={label}>

@@ -18,3 +18,4 @@ export * from './status';
 export * from './table';
 export * from './theme';
 export * from './toast';
+export * from './visible';
