@@ -102,12 +102,18 @@ func (s *Session) readRecords(ctx context.Context, topic kmsg.MetadataResponseTo
 		cancel()
 		_ = consumer.CloseContext(ended)
 	}()
-	ends, err := consumer.EndOffsets(ctx, slices.Collect(maps.Keys(sel.wanted))...)
+	// A poll for a deleted offset of an empty partition would wait until the next record is written.
+	partitions := slices.Collect(maps.Keys(sel.wanted))
+	starts, err := consumer.BeginningOffsets(ctx, partitions...)
+	if err != nil {
+		return nil, err
+	}
+	ends, err := consumer.EndOffsets(ctx, partitions...)
 	if err != nil {
 		return nil, err
 	}
 	for p, offsets := range sel.wanted {
-		sel.wanted[p] = slices.DeleteFunc(offsets, func(offset int64) bool { return offset < 0 || offset >= ends[p] })
+		sel.wanted[p] = slices.DeleteFunc(offsets, func(offset int64) bool { return offset < starts[p] || offset >= ends[p] })
 	}
 	maps.DeleteFunc(sel.wanted, func(_ client.TopicPartition, offsets []int64) bool { return len(offsets) == 0 })
 	if len(sel.wanted) == 0 {

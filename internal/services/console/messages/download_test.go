@@ -92,6 +92,10 @@ func TestADownloadIsRefusedInsteadOfBeingShort(t *testing.T) {
 
 	c.Must("POST", downloadPath, object{"records": at(0, 1)}, nil)
 	c.Must("DELETE", "/api/topics/t/records", nil, nil)
+	refused(at(1), 404, "no record at offset 1")
+	if status := c.Do("GET", "/api/topics/t/records/0/1", nil, nil); status != 404 {
+		t.Errorf("a single record of an emptied partition: status %d: %s", status, c.Body)
+	}
 	write(t, producer, 1, func(int) client.ProducerRecord { return client.ProducerRecord{Value: []byte("new")} })
 	refused(at(1, 6), 404, "no record at offset 1")
 }

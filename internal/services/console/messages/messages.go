@@ -261,8 +261,12 @@ func readOne(r *backend.Request, chosen formats) (any, error) {
 	if err := rd.connect(r, client.Properties{"max.partition.fetch.bytes": "65536"}); err != nil {
 		return nil, err
 	}
+	starts, err := rd.consumer.BeginningOffsets(r.Context(), p)
+	if err != nil {
+		return nil, err
+	}
 	ends, err := rd.consumer.EndOffsets(r.Context(), p)
-	if err == nil && offset >= 0 && offset < ends[p] {
+	if err == nil && offset >= starts[p] && offset < ends[p] {
 		err = rd.assign(map[client.TopicPartition]int64{p: offset})
 		for next := offset; err == nil && next <= offset; {
 			var records client.Records
