@@ -208,9 +208,15 @@ function Busiest({ query }: { query: UseQueryResult<Throughput> }) {
           { header: 'Records per second', cell: (t) => formatCount(t.records), right: true },
         ]}
         empty={
-          <Empty title="Nothing is being written">
-            Open a <Link to="/topics">topic</Link> to produce a record.
-          </Empty>
+          query.data?.samples.length ? (
+            <Empty title="Nothing is being written">
+              Open a <Link to="/topics">topic</Link> to produce a record.
+            </Empty>
+          ) : query.error ? (
+            <Empty title="The rates could not be read" />
+          ) : (
+            <Empty title="Sampling">The rates appear in a few seconds.</Empty>
+          )
         }
       />
     </Card>

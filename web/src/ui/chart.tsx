@@ -17,11 +17,36 @@ interface ChartProps {
 
 const COLORS = ['#6366f1', '#0d9f8f', '#e08a0b', '#e0529c', '#0ea5e9', '#84a80f', '#a855f7', '#8b93a5'];
 const POWERS_OF_TWO = Array.from({ length: 50 }, (_, i) => 2 ** i);
-const MIN_SECONDS = 30;
+/** The steps of the time axis, whose labels have whole seconds. */
+const SECONDS = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 21_600, 43_200, 86_400, 604_800];
+const LEGEND_HEIGHT = 22;
 const clock = (seconds: number) => formatTime(seconds * 1000).slice(11);
 
-/** A time series. The legend shows the values under the pointer, or else the latest. */
-export function Chart({ label, times, series, format = formatCount, height = 170, binary }: ChartProps) {
+/** A time series. Until it has the two samples that a line needs, it shows the current value. */
+export function Chart({ format = formatCount, height = 170, ...chart }: ChartProps) {
+  const current = chart.series.flatMap((s) => s.values.at(-1) ?? []);
+  if (chart.times.length >= 2) return <Plot {...chart} format={format} height={height} />;
+  return (
+    <figure className="chart chart-waiting" aria-label={chart.label} style={{ height: height + LEGEND_HEIGHT }}>
+      {current.length > 0 && <div className="stat-value">{format(current.reduce((a, b) => a + b))}</div>}
+      <div>Sampling. The chart appears in a few seconds.</div>
+    </figure>
+  );
+}
+
+const hasGap = (values: (number | null)[]) =>
+  values
+    .slice(
+      values.findIndex((v) => v !== null),
+      values.findLastIndex((v) => v !== null),
+    )
+    .includes(null);
+
+/**
+ * The legend shows the values under the pointer, or else the latest. A dashed line crosses the times
+ * without a sample, because an empty stretch would look like a value of zero.
+ */
+function Plot({ label, times, series, format, height, binary }: ChartProps & Required<Pick<ChartProps, 'format' | 'height'>>) {
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<UPlot>(null);
   const formatter = useRef(format);
@@ -42,11 +67,10 @@ export function Chart({ label, times, series, format = formatCount, height = 170
         cursor: { y: false, drag: { x: false, y: false } },
         hooks: { setCursor: [(u) => setPointed(u.cursor.idx ?? null)] },
         scales: {
-          x: { range: (_, min, max) => (max == null ? [null, null] : [Math.min(min, max - MIN_SECONDS), max]) },
           y: { range: (_, __, max) => [0, Math.max(max * 1.15 || 0, 4)] },
         },
         axes: [
-          { ...axis, grid: { show: false }, size: 26, space: 90, values: (_, ticks) => ticks.map(clock) },
+          { ...axis, grid: { show: false }, size: 26, space: 90, incrs: SECONDS, values: (_, ticks) => ticks.map(clock) },
           {
             ...axis,
             ...(binary && { incrs: POWERS_OF_TWO }),
@@ -59,11 +83,16 @@ export function Chart({ label, times, series, format = formatCount, height = 170
           {},
           ...Array.from({ length: count }, (_, i) => {
             const color = COLORS[i % COLORS.length];
-            return { stroke: color, fill: count === 1 ? `${color}1f` : undefined, width: 1.75, points: { show: false } };
-          }),
+            const line = { stroke: color, points: { show: false } };
+            // The solid line covers the dashed one wherever there are samples.
+            return [
+              { ...line, width: 1, dash: [4, 4], spanGaps: true, fill: count === 1 ? `${color}1f` : undefined },
+              { ...line, width: 1.75 },
+            ];
+          }).flat(),
         ],
       },
-      [[], ...Array.from({ length: count }, () => [])],
+      [[], ...Array.from({ length: 2 * count }, () => [])],
       element,
     );
     plot.current = chart;
@@ -77,14 +106,13 @@ export function Chart({ label, times, series, format = formatCount, height = 170
 
   useEffect(() => {
     formatter.current = format;
-    plot.current?.setData([times, ...series.map((s) => s.values)]);
+    plot.current?.setData([times, ...series.flatMap((s) => [s.values, s.values])]);
   }, [times, series, format, theme, height]);
 
   const at = pointed ?? times.length - 1;
   return (
     <figure className="chart" aria-label={label}>
-      <div ref={box} style={{ height, visibility: times.length < 2 ? 'hidden' : undefined }} />
-      {times.length < 2 && <div className="chart-waiting">Collecting samples…</div>}
+      <div ref={box} style={{ height }} />
       <figcaption>
         {series.map((s, i) => (
           <span key={s.label}>
@@ -92,6 +120,12 @@ export function Chart({ label, times, series, format = formatCount, height = 170
             {s.label} <b>{s.values[at] == null ? UNKNOWN : format(s.values[at])}</b>
           </span>
         ))}
+        {series.some((s) => hasGap(s.values)) && (
+          <span>
+            <i className="dashed" />
+            Not sampled
+          </span>
+        )}
         {pointed !== null && times[at] !== undefined && <span>{clock(times[at])}</span>}
       </figcaption>
     </figure>
