@@ -16,6 +16,8 @@ export interface Column<T> {
   /** Sorts on the server. */
   sortKey?: string;
   right?: boolean;
+  /** A narrow window leaves the column out. The row's own page must have its content. */
+  optional?: boolean;
   width?: number | string;
 }
 
@@ -40,6 +42,7 @@ interface TableProps<T> {
 const collator = new Intl.Collator('en', { numeric: true });
 const compare = (a: string | number, b: string | number) =>
   typeof a === 'number' && typeof b === 'number' ? a - b : collator.compare(String(a), String(b));
+const classOf = <T,>({ right, optional }: Column<T>) => [right && 'right', optional && 'optional'].filter(Boolean).join(' ') || undefined;
 const setServerPage = (page: number) => setSearch({ page: page > 0 ? String(page + 1) : '' });
 
 export function Table<T>({ label, rows, rowKey, columns, empty, paging, total = rows.length }: TableProps<T>) {
@@ -91,13 +94,7 @@ export function Table<T>({ label, rows, rowKey, columns, empty, paging, total = 
                 const direction = order?.id !== id ? undefined : order.desc ? 'descending' : 'ascending';
                 const Icon = direction === undefined ? ChevronsUpDown : direction === 'ascending' ? ArrowUp : ArrowDown;
                 return (
-                  <th
-                    key={id}
-                    scope="col"
-                    aria-sort={direction}
-                    className={column.right ? 'right' : undefined}
-                    style={{ width: column.width }}
-                  >
+                  <th key={id} scope="col" aria-sort={direction} className={classOf(column)} style={{ width: column.width }}>
                     {(paging ? column.sortKey : column.sort) ? (
                       <button type="button" onClick={() => sortBy(id, column)}>
                         {column.header}
@@ -115,7 +112,7 @@ export function Table<T>({ label, rows, rowKey, columns, empty, paging, total = 
             {shown.map((row) => (
               <tr key={rowKey(row)}>
                 {columns.map((column, i) => (
-                  <td key={i} className={column.right ? 'right' : undefined}>
+                  <td key={i} className={classOf(column)}>
                     {column.cell(row)}
                   </td>
                 ))}
