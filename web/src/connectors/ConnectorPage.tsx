@@ -74,7 +74,7 @@ export function ConnectorPage() {
             <Button icon={RotateCw} writes onClick={() => action.mutate({ action: 'restart' })}>
               Restart
             </Button>
-            <Button icon={Trash2} kind="danger" writes onClick={() => setDeleting(true)}>
+            <Button icon={Trash2} kind="ghost" writes onClick={() => setDeleting(true)}>
               Delete connector
             </Button>
           </>

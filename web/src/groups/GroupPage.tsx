@@ -52,7 +52,7 @@ export function GroupPage() {
             <Button icon={RotateCcw} onClick={() => setDialog('reset')}>
               Reset offsets
             </Button>
-            <Button icon={Trash2} kind="danger" writes onClick={() => setDialog('delete')}>
+            <Button icon={Trash2} kind="ghost" writes onClick={() => setDialog('delete')}>
               Delete group
             </Button>
           </>

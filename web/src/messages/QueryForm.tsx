@@ -25,7 +25,7 @@ export const DEFAULTS = {
 export type Form = typeof DEFAULTS;
 
 /** The fields behind “More options”. */
-const FOLDED = ['partition', 'keyMatch', 'key', 'header', 'keyFormat', 'valueFormat', 'limit', 'regex', 'committed'] as const;
+const FOLDED = ['partition', 'keyMatch', 'header', 'keyFormat', 'valueFormat', 'limit', 'regex', 'committed'] as const;
 
 const STARTS = Object.entries({ newest: 'Newest', oldest: 'Oldest', offset: 'From offset', time: 'From time', live: 'Live tail' }).map(
   ([value, label]) => ({ value, label }),
@@ -83,7 +83,7 @@ export function QueryForm({
   const text = (name: keyof Form) => ({ value: form[name], onChange: (value: string) => setTyped({ ...typed, [name]: value }) });
   const choice = (name: keyof Form) => ({ value: form[name], onChange: (value: string) => submit({ [name]: value }) });
   const flag = (name: keyof Form) => ({ checked: form[name] !== '', onChange: (on: boolean) => submit({ [name]: on ? 'true' : '' }) });
-  const placeholder = form.regex ? 'Matches' : 'Contains';
+  const verb = form.regex ? 'matches' : 'contains';
   return (
     <form
       className="query"
@@ -97,8 +97,17 @@ export function QueryForm({
         <SelectField label="Start" options={STARTS} {...choice('from')} />
         {form.from === 'offset' && <TextField label="Offset" type="number" min={0} placeholder="Offset" {...text('offset')} />}
         {form.from === 'time' && <TimeField {...text('time')} />}
-        <div className="query-value">
-          <TextField label="Value" type="search" placeholder={`Value ${placeholder.toLowerCase()}`} {...text('value')} />
+        <div className="query-text">
+          <TextField
+            label="Key"
+            type="search"
+            placeholder={form.keyMatch === 'null' ? 'No key' : `Key ${form.keyMatch === 'contains' ? verb : 'equals'}`}
+            disabled={form.keyMatch === 'null'}
+            {...text('key')}
+          />
+        </div>
+        <div className="query-text">
+          <TextField label="Value" type="search" placeholder={`Value ${verb}`} {...text('value')} />
         </div>
         <div className="query-expression">
           <TextField label="Expression" mono placeholder="Expression: value.id > 9" {...text('expression')} />
@@ -106,8 +115,8 @@ export function QueryForm({
         <div className="actions">
           <Button type="submit" icon={Search} label="Search" />
           <Button icon={CircleHelp} label="Examples of expressions" aria-expanded={help} onClick={() => setHelp(!help)} />
-          <Button icon={SlidersHorizontal} aria-expanded={more} onClick={() => setMore(!more)}>
-            More options {folded > 0 && <Badge tone="info">{folded} set</Badge>}
+          <Button icon={SlidersHorizontal} title="More options" aria-expanded={more} onClick={() => setMore(!more)}>
+            <span className="query-more">More options</span> {folded > 0 && <Badge tone="info">{folded} set</Badge>}
           </Button>
         </div>
       </div>
@@ -122,12 +131,6 @@ export function QueryForm({
             <TextField label="Partition" type="number" min={0} max={partitions - 1} placeholder="All" {...text('partition')} />
             <div className="query-filters">
               <SelectField label="Key match" options={KEY_MATCHES} {...choice('keyMatch')} />
-              <TextField
-                label="Key"
-                placeholder={form.keyMatch === 'contains' ? placeholder : 'Equals'}
-                disabled={form.keyMatch === 'null'}
-                {...text('key')}
-              />
               <TextField label="Header" placeholder="name=value" {...text('header')} />
             </div>
           </div>

@@ -71,7 +71,7 @@ export function SubjectPage() {
             <Button kind="primary" icon={Plus} onClick={() => setDialog('register')}>
               New version
             </Button>
-            <Button kind="danger" icon={Trash2} writes onClick={() => setDialog('delete')}>
+            <Button kind="ghost" icon={Trash2} writes onClick={() => setDialog('delete')}>
               Delete subject
             </Button>
           </>

@@ -56,10 +56,10 @@ export function TopicPage() {
             <Button icon={Plus} writes onClick={() => setDialog('grow')}>
               Add partitions
             </Button>
-            <Button icon={Eraser} writes onClick={() => setDialog('empty')}>
+            <Button icon={Eraser} kind="ghost" writes onClick={() => setDialog('empty')}>
               Delete records
             </Button>
-            <Button icon={Trash2} kind="danger" writes onClick={() => setDialog('delete')}>
+            <Button icon={Trash2} kind="ghost" writes onClick={() => setDialog('delete')}>
               Delete topic
             </Button>
           </>
