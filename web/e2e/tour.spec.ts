@@ -88,9 +88,11 @@ test('a window of 960 by 800 pixels shows ten readable records', async ({ page }
       (values, count) =>
         values.filter((value) => {
           const range = document.createRange();
-          range.setStart(value.firstChild!, 0);
-          range.setEnd(value.firstChild!, count);
-          const drawn = (line: DOMRect) => document.elementFromPoint(line.right - 2, line.bottom - 2) === value;
+          range.setStart(value, 0);
+          const texts = document.createTreeWalker(value, NodeFilter.SHOW_TEXT);
+          for (let left = count; left > 0 && texts.nextNode(); left -= (texts.currentNode as Text).length)
+            range.setEnd(texts.currentNode, Math.min(left, (texts.currentNode as Text).length));
+          const drawn = (line: DOMRect) => line.width === 0 || value.contains(document.elementFromPoint(line.right - 2, line.bottom - 2));
           return parseFloat(getComputedStyle(value).fontSize) >= 12 && [...range.getClientRects()].every(drawn);
         }).length,
       characters,

@@ -1,9 +1,9 @@
 import { useVirtualizer } from '@tanstack/react-virtual';
 import { useLayoutEffect, useRef } from 'react';
-import { formatBytes, formatTime, UNKNOWN, visible } from '../ui';
+import { formatBytes, formatTime, InlineJson, UNKNOWN, visible } from '../ui';
 import { fieldsOf } from './columns';
 import { idOf, type Selection } from './selection';
-import { type Datum, FORMAT_NAMES, type Message } from './record';
+import { type Datum, FORMAT_NAMES, isJson, type Message } from './record';
 
 /** A row has two lines. */
 const ROW_HEIGHT = 42;
@@ -24,21 +24,24 @@ const titleOf = (column: string) => (column === 'key' ? 'Key' : column === 'valu
 function widthOf(column: string, messages: Message[]) {
   const lengths = messages.slice(0, MEASURED_ROWS).map((m) => (datumOf(m, column)?.text ?? fieldsOf(m).get(column) ?? '').length);
   const longest = Math.max(MIN_CHARACTERS, ...lengths);
-  // A text that needs both lines anyway is split evenly.
-  const characters = longest <= MAX_CHARACTERS ? longest : Math.min(Math.ceil(longest / 2), MAX_CHARACTERS);
-  return Math.ceil(Math.max(characters, Math.min(titleOf(column).length, MAX_CHARACTERS)) * CHARACTER_WIDTH) + CELL_PADDING;
+  return Math.ceil(Math.min(Math.max(longest, titleOf(column).length), MAX_CHARACTERS) * CHARACTER_WIDTH) + CELL_PADDING;
+}
+
+function Plain({ text }: { text: string }) {
+  const shown = text.slice(0, SHOWN_CHARACTERS);
+  return <code className={/\s/.test(shown) ? undefined : 'unspaced'}>{visible(shown)}</code>;
 }
 
 function Preview({ datum }: { datum: Datum }) {
   if (datum.bytes === 0) return <i className="muted">{datum.format === 'null' ? 'null' : 'empty'}</i>;
-  return <code>{visible(datum.text.slice(0, SHOWN_CHARACTERS))}</code>;
+  return isJson(datum) ? <InlineJson>{datum.text.slice(0, SHOWN_CHARACTERS)}</InlineJson> : <Plain text={datum.text} />;
 }
 
 function Cell({ message, column }: { message: Message; column: string }) {
   const datum = datumOf(message, column);
   if (datum) return <Preview datum={datum} />;
   const text = fieldsOf(message).get(column);
-  if (text !== undefined) return <code>{visible(text.slice(0, SHOWN_CHARACTERS))}</code>;
+  if (text !== undefined) return <Plain text={text} />;
   return <i className="muted">{message.truncated ? 'not loaded' : UNKNOWN}</i>;
 }
 
@@ -128,7 +131,9 @@ export function MessageList({
                   </label>
                 </td>
                 <td className="position">
-                  <div>{formatTime(m.timestampMs, 'ms')}</div>
+                  <div>
+                    <time>{formatTime(m.timestampMs, 'ms')}</time>
+                  </div>
                   <div title={`Partition ${m.partition}, offset ${m.offset}`}>
                     <span className="muted">P{m.partition} · offset </span>
                     <button type="button" aria-label={`Open offset ${m.offset} of partition ${m.partition}`}>

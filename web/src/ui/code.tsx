@@ -1,13 +1,17 @@
 import { Check, Copy } from 'lucide-react';
-import { type ReactNode, useMemo, useState } from 'react';
+import { Fragment, memo, type ReactNode, useMemo, useState } from 'react';
 import { Button } from './button';
 import { visible } from './visible';
 
 const MAX_HIGHLIGHTED = 100_000;
 const MAX_INDENT = 32;
 
+const TOKEN = /"(?:[^"\\]|\\.)*"?|[{}[\],:]|[^\s{}[\],:"]+/g;
+
 /** Splits JSON into strings, punctuation and literals. The text may end early. */
-export const jsonTokens = (json: string): string[] => json.match(/"(?:[^"\\]|\\.)*"?|[{}[\],:]|[^\s{}[\],:"]+/g) ?? [];
+export const jsonTokens = (json: string): string[] => json.match(TOKEN) ?? [];
+
+const classOf = (token: string, next?: string) => (next === ':' ? 'json-key' : token.startsWith('"') ? 'json-string' : 'json-literal');
 
 /** Indents and colours JSON by its tokens. Parsing it would round large integers and drop repeated keys. */
 function highlight(json: string): ReactNode[] {
@@ -28,12 +32,29 @@ function highlight(json: string): ReactNode[] {
     if (token === ',') return `,${newline()}`;
     if (token === ':') return ': ';
     return (
-      <span key={i} className={tokens[i + 1] === ':' ? 'json-key' : token.startsWith('"') ? 'json-string' : 'json-literal'}>
+      <span key={i} className={classOf(token, tokens[i + 1])}>
         {visible(token)}
       </span>
     );
   });
 }
+
+/** Colours JSON without indenting it. Spaces between tokens stay, and a line may end after a comma or a colon. */
+export const InlineJson = memo(function InlineJson({ children: json }: { children: string }) {
+  const tokens = jsonTokens(json);
+  const spaces = json.split(TOKEN);
+  return (
+    <code>
+      {tokens.map((token, i) => (
+        <Fragment key={i}>
+          {spaces[i]}
+          {'{}[],:'.includes(token) ? token : <span className={classOf(token, tokens[i + 1])}>{visible(token)}</span>}
+          {(token === ',' || token === ':') && <wbr />}
+        </Fragment>
+      ))}
+    </code>
+  );
+});
 
 interface CodeProps {
   label: string;
