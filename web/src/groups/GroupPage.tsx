@@ -191,6 +191,7 @@ function Partitions({ group, why }: { group: Group; why?: Why }) {
           { header: 'Lag', right: true, sort: (p) => p.lag ?? -1, cell: (p) => formatCount(p.lag) },
           {
             header: 'Relative lag',
+            optional: true,
             width: 150,
             cell: (p) => <Progress label={`Lag of ${p.topic}-${p.partition}`} value={p.lag ?? 0} max={most} />,
           },

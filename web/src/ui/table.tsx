@@ -16,7 +16,7 @@ export interface Column<T> {
   /** Sorts on the server. */
   sortKey?: string;
   right?: boolean;
-  /** A narrow window leaves the column out. The row's own page must have its content. */
+  /** A narrow window leaves the column out. Another column or page must have its content. */
   optional?: boolean;
   width?: number | string;
 }
