@@ -26,6 +26,13 @@ func TestStoredBytesAreInALineOnlyIfAToolCouldChangeThem(t *testing.T) {
 	}
 }
 
+func TestALineHasNoLoneSurrogate(t *testing.T) {
+	line := lineOf(t, "auto", &client.Record{Value: []byte(`["\ud83d\ude00\\ud800\ud83d\n\ude00\ud83d"]`)})
+	if want := `"value":["\ud83d\ude00\\ud800\ufffd\n\ufffd\ufffd"]`; !strings.Contains(line, want) {
+		t.Errorf("the line is %s", line)
+	}
+}
+
 func TestAnEditWinsAndAToolsSpellingDoesNot(t *testing.T) {
 	const big, rounded = "12345678901234567891", "12345678901234567000"
 	for _, c := range []struct{ stored, shown, want, warning string }{

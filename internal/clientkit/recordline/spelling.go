@@ -1,9 +1,11 @@
 package recordline
 
 import (
+	"bytes"
 	"math"
 	"strconv"
 	"strings"
+	"unicode/utf16"
 	"unicode/utf8"
 
 	"barnabas/internal/formats/schemas/jsonscan"
@@ -52,4 +54,35 @@ func (w *Writer) survivesTools(shown []byte, isKey bool) bool {
 		return false
 	}
 	return w.verbatim.End(view(shown), 0, toolRules) == len(shown)
+}
+
+// replaceLoneSurrogates changes each escape of half a character in valid JSON to that of U+FFFD. jq stops at a lone
+// surrogate, which a producer writes when it cuts a string within an emoji.
+func replaceLoneSurrogates(text []byte) {
+	const escapeBytes = len(`\u0000`)
+	for {
+		i := bytes.IndexByte(text, '\\')
+		if i < 0 {
+			return
+		}
+		text = text[i:]
+		switch unit := escapedUnit(text); {
+		case !utf16.IsSurrogate(unit):
+			text = text[len(`\n`):]
+		case utf16.DecodeRune(unit, escapedUnit(text[escapeBytes:])) != utf8.RuneError:
+			text = text[2*escapeBytes:]
+		default:
+			text = text[copy(text, `\ufffd`):]
+		}
+	}
+}
+
+// escapedUnit returns the UTF-16 code unit of the escape \uXXXX at the start of valid JSON text, or 0 if there is none.
+func escapedUnit(text []byte) rune {
+	digits, found := bytes.CutPrefix(text, []byte(`\u`))
+	if !found {
+		return 0
+	}
+	unit, _ := strconv.ParseUint(view(digits[:4]), 16, 16) // valid JSON has four hex digits
+	return rune(unit)
 }

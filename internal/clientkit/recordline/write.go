@@ -63,6 +63,9 @@ func (w *Writer) appendDatum(dst []byte, at registryclient.Place, d recordtext.D
 	shown := dst[start:]
 	isString := format == "text" || format == "hex"
 	exact := (isString || w.survivesTools(shown, at.Key)) && w.isExact(at, d, format, shown, data)
+	if !exact {
+		replaceLoneSurrogates(shown)
+	}
 	dst = appendName(dst, name, "Format")
 	dst = append(dst, '"')
 	dst = append(dst, format...)
