@@ -9,7 +9,7 @@ import (
 
 // ErrOldDownload is the error for the console's other JSON download. That has every key and value as a string, and no
 // schema ids or stored bytes.
-var ErrOldDownload = errors.New(`it is from the console's download "JSON, as shown", which does not determine a record's bytes; choose the console's first format, or use barnabas consume -o json`)
+var ErrOldDownload = errors.New(`it is from the console's download "JSON with keys and values as strings", which does not determine a record's bytes; choose the console's first format, or use barnabas consume -o json`)
 
 // object is the members of a JSON object, by their names in lower case.
 type object map[string]json.RawMessage

@@ -41,6 +41,8 @@ func Command() short.Command {
 			{Name: "schema", Value: "SCHEMA", Default: recordline.Auto, Kind: short.Subject,
 				Help: "The schema of the values: auto, none, latest (of the topic's subject, even if a line names an id), an id, or a subject."},
 			{Name: "key-schema", Value: "SCHEMA", Default: recordline.Auto, Kind: short.Subject, Help: "The same for the keys."},
+			{Name: "schemas-from", Value: "SOURCE", Kind: short.Profile,
+				Help: "Register the schemas of JSON lines that the topic's subjects lack. SOURCE is the profile, or the URL, of the registry that the lines come from."},
 			{Name: "proto", Value: "FILE", Many: true, Kind: short.File, Help: "A .proto file or a descriptor set, for Protobuf without a registry."},
 			{Name: "message", Value: "NAME", Help: "The Protobuf message of the values. The default is the first of a registry's schema."},
 			{Name: "key-message", Value: "NAME", Help: "The same for the keys."},
@@ -54,6 +56,13 @@ func run(c *short.Call) error {
 	p, err := newParser(c)
 	if err != nil {
 		return err
+	}
+	if c.Has("schemas-from") {
+		p.reader.Source, err = openSourceRegistry(c.Get("schemas-from"))
+		if err != nil {
+			return short.Usagef("--schemas-from: %w", err)
+		}
+		defer p.reader.Source.Close()
 	}
 	input := c.Stdin
 	if len(c.Args) > 1 && c.Args[1] != "-" {

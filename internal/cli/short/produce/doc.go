@@ -23,5 +23,7 @@
 //	compression.go      compressing a record that would not fit otherwise
 //	sender.go           sending the lines
 //	failures.go         naming the lines that fail, and their causes
+//	indented.go         a record on several lines
+//	source_registry.go  the registry that the lines come from
 //	input.go            input that an interrupt does not wait for
 package produce

@@ -38,10 +38,11 @@ type sender struct {
 }
 
 // sendAll returns an error if it has not read all lines.
-func (s *sender) sendAll(lines *textfile.Lines) error {
+func (s *sender) sendAll(text *textfile.Lines) error {
+	lines := &inputLines{lines: text, parser: s.parser}
 	for {
-		line, err := lines.Next()
-		number := lines.Number()
+		line, err := lines.next()
+		number := lines.number
 		invalid, isInvalid := errors.AsType[*textfile.LineError](err)
 		switch {
 		case errors.Is(err, io.EOF):
@@ -82,7 +83,7 @@ func (s *sender) sendLine(number int64, line []byte) error {
 	_, lacksSchema := errors.AsType[recordline.SchemaError](err)
 	_, isDoubtful := errors.AsType[doubt](err)
 	switch {
-	case isDoubtful:
+	case isDoubtful, errors.Is(err, recordline.ErrOldDownload):
 		return fmt.Errorf("stopped at line %d: %w", number, err)
 	case lacksSchema:
 		return tool.WithHint(fmt.Errorf("stopped at line %d: %w", number, err), "--schema and --key-schema choose another schema, or none.")
