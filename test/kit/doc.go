@@ -37,6 +37,7 @@
 //	search.go   OpenSearch and Elasticsearch
 //	avro.go     fastavro, a reader of Avro files: install
 //	schema_parsers.go  Apache Avro, avsc and protoc: install
+//	jq.go       jq
 //	iceberg.go  Apache Iceberg's REST catalog and reader; pyiceberg, pyarrow and DuckDB
 //	duckdb.go   DuckDB's command-line client: install
 //	security.go certificates and stores from openssl and keytool; further listeners

@@ -12,6 +12,7 @@ func InstallForGate() error {
 		errorOf(InstallPythonSerializers()),
 		errorOf(InstallNodeSerializers()),
 		errorOf(InstallSchemathesis()),
+		InstallJQ(),
 		installPostgres(),
 		installMariaDB(),
 		errorOf(InstallMinIO()),

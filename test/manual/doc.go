@@ -10,9 +10,12 @@
 //	text        the standard output of the block before it
 //
 // In the output, "..." matches any text and white space is not compared. A block that ends
-// with "barnabas dev" or "barnabas server" runs until the next such block or the end of the
-// page. PID stands for the process id of node 1 of "barnabas dev". A block that begins with
+// with "barnabas dev" or "barnabas server" runs until another such block or the end of the
+// test. PID stands for the process id of the leader of the quick start's topic. A block that begins with
 // sleep runs only with the flag -sleep.
+//
+// The README, the quick start, the security quick start and the recipes run in one directory, in a reader's order.
+// routes_test.go sends awkward records through each route of docs/start/json-lines.md.
 //
 // With -packages it also installs the packages outside the source tree, and follows the README with each.
 // With -windows or -arm64 it runs a smoke test of that binary under an emulator.

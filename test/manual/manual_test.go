@@ -23,6 +23,8 @@ var sleep = flag.Bool("sleep", false, "also run the blocks that begin with sleep
 // buildExamples is the command that builds the Streams examples. It runs in the source tree.
 const buildExamples = "go build -o . ./examples/wordcount ./examples/orders\n"
 
+const killCommand = "kill -9 PID"
+
 // useDevPorts gives the short commands the ports that replace their defaults.
 const useDevPorts = "./barnabas profile create dev$$ -b 127.0.0.1:9092 --registry http://127.0.0.1:8081 --use\n"
 
@@ -32,37 +34,75 @@ var elsewhere = strings.NewReplacer("CGO_ENABLED=0 GOGC=400 go build -trimpath .
 	"CGO_ENABLED=0 GOGC=400 go test -trimpath -vet=off -timeout 30m ./...\n", "", useModule, "")
 
 var (
-	serverCommand = regexp.MustCompile(`(?m)^\./barnabas (dev|server)\b.*\n\z`)
+	serverCommand = regexp.MustCompile(`(?m)^(\./)?barnabas (dev|server)\b.*\n\z`)
 	pagePort      = regexp.MustCompile(`:(9\d\d\d|808\d)\b`)
-	devService    = regexp.MustCompile(`(?m)^ +(schema-registry|rest-proxy|connect) +http://[\d.]+(:\d+)$`)
-	devNode       = regexp.MustCompile(`(?m)^ +(\d) +(\d+) +[\d.]+(:\d+) +[\d.]+(:\d+) +http://[\d.]+(:\d+)$`)
+	devService    = regexp.MustCompile(`(?m)^ +(schema-registry|rest-proxy|connect|console) +https?://[\d.]+(:\d+)$`)
+	devNode       = regexp.MustCompile(`(?m)^ +(\d) +(\d+) +[\d.]+(:\d+) +[\d.]+(:\d+) +https?://[\d.]+(:\d+)$`)
 )
 
-func TestCommandsOfPages(t *testing.T) {
+var servicePorts = map[string]string{"console": ":8080", "schema-registry": ":8081", "rest-proxy": ":8082", "connect": ":8083"}
+
+func build(t *testing.T) string {
 	built, err := kit.BuildBarnabas(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, page := range []string{"README.md", "docs/start/quickstart.md", "docs/streams/quickstart.md", "docs/connect/quickstart.md"} {
-		t.Run(page, func(t *testing.T) { follow(t, page, built.Binary) })
+	requireNoError(t, err)
+	return built.Binary
+}
+
+func TestCommandsOfPages(t *testing.T) {
+	binary := build(t)
+	for _, page := range []string{"docs/streams/quickstart.md", "docs/connect/quickstart.md"} {
+		t.Run(page, func(t *testing.T) { follow(t, page, binary) })
 	}
 }
 
-// follow runs the blocks of a page with a binary.
-func follow(t *testing.T, page, binary string) {
+// A reader keeps the directory, the profiles and the cluster from one page to the next, unless a page starts another.
+func TestPagesInAReadersOrder(t *testing.T) {
+	requireNoError(t, kit.InstallJQ())
+	binary := build(t)
+	r := newReader(t, binary)
+	r.follow(pageText(t, "README.md"))
+	failover, node, _ := strings.Cut(pageText(t, "docs/start/quickstart.md"), "## Run a node from")
+	r.follow(failover)
+	r.followRecipes(binary, "-b 127.0.0.1:9092 --registry http://127.0.0.1:8081")
+	r.follow(node)
+	secured, _, _ := strings.Cut(pageText(t, "docs/security/quickstart.md"), "## On several machines")
+	r.follow(secured)
+	r.followRecipes(binary, "--command-config demo/security/profile.properties")
+}
+
+// followRecipes gives the recipes their two profiles: source, which has some options, and target, for a new cluster.
+func (r *reader) followRecipes(binary, source string) {
+	other := newReader(r.t, binary)
+	other.startServer(block{script: "./barnabas dev\n"}, 0)
+	defer other.stopServer()
+	r.run(block{script: "./barnabas profile create source " + source})
+	other.dir = r.dir
+	other.run(block{script: "./barnabas profile create target -b 127.0.0.1:9092 --registry http://127.0.0.1:8081"})
+	r.follow(pageText(r.t, "docs/start/recipes.md"))
+	r.run(block{script: "./barnabas profile delete source --yes; ./barnabas profile delete target --yes"})
+}
+
+func pageText(t *testing.T, page string) string {
 	text, err := os.ReadFile(filepath.Join("..", "..", page))
-	if err != nil {
-		t.Fatal(err)
-	}
-	blocks, err := parsePage(string(text))
-	if err != nil || len(blocks) == 0 {
-		t.Fatalf("%d blocks: %v", len(blocks), err)
-	}
+	requireNoError(t, err)
+	return string(text)
+}
+
+// follow runs the blocks of a page with a binary.
+func follow(t *testing.T, page, binary string) { newReader(t, binary).follow(pageText(t, page)) }
+
+func newReader(t *testing.T, binary string) *reader {
 	r := &reader{t: t, dir: t.TempDir(), stopServer: func() {}}
-	if err := os.Symlink(binary, filepath.Join(r.dir, "barnabas")); err != nil {
-		t.Fatal(err)
+	requireNoError(t, os.Symlink(binary, filepath.Join(r.dir, "barnabas")))
+	return r
+}
+
+// follow runs the blocks of a text.
+func (r *reader) follow(text string) {
+	blocks, err := parsePage(text)
+	if err != nil || len(blocks) == 0 {
+		r.t.Fatalf("%d blocks: %v", len(blocks), err)
 	}
-	defer func() { r.stopServer() }()
 	for _, b := range blocks {
 		b.script = elsewhere.Replace(b.script)
 		if rest, builds := strings.CutPrefix(b.script, buildExamples); builds {
@@ -72,9 +112,17 @@ func follow(t *testing.T, page, binary string) {
 		if strings.HasPrefix(b.script, "sleep ") && !*sleep {
 			continue
 		}
-		if at := serverCommand.FindStringIndex(b.script); at != nil {
+		at := serverCommand.FindStringIndex(b.script)
+		switch {
+		case b.script == r.server:
+			if out := r.read("server.out"); !matches(r.localize(b.output), out) {
+				r.t.Fatalf("line %d: the page shows:\n%s\nstandard output:\n%s", b.line, b.output, out)
+			}
+		case at != nil:
 			r.startServer(b, at[0])
-		} else {
+		case strings.Contains(b.script, killCommand):
+			r.killLeader(b)
+		default:
 			r.run(b)
 		}
 	}
@@ -85,7 +133,8 @@ type reader struct {
 	t          *testing.T
 	dir        string            // working and home directory
 	ports      map[string]string // from ":9092" to the port that replaces it
-	pid        string            // of node 1 of barnabas dev
+	pids       map[string]string // of the nodes of barnabas dev, by id
+	server     string            // the block that has started the server
 	stopServer func()
 }
 
@@ -99,9 +148,19 @@ func (r *reader) buildExamples() {
 	}
 }
 
-// localize replaces the ports and the process id of a page by those of this run.
+// killLeader runs the quick start's block that kills the leader of its topic, and checks that another node takes over.
+func (r *reader) killLeader(b block) {
+	const leader = "./barnabas topic describe greetings -o json | jq -j '.[0].partitions[0].leader'"
+	r.run(block{script: leader + " > leader"})
+	killed := r.read("leader")
+	b.script = strings.ReplaceAll(b.script, killCommand, "kill -9 "+r.pids[killed])
+	r.run(b)
+	r.run(block{script: "id=$(" + leader + "); [ $id -gt 0 -a $id != " + killed + " ]", repeat: true})
+}
+
+// localize replaces the ports of a page by those of this run.
 func (r *reader) localize(text string) string {
-	return pagePort.ReplaceAllStringFunc(strings.ReplaceAll(text, "kill -9 PID", "kill -9 "+r.pid), func(port string) string {
+	return pagePort.ReplaceAllStringFunc(text, func(port string) string {
 		if r.ports[port] == "" {
 			r.t.Fatalf("the page uses port %s, on which it has started nothing", port)
 		}
@@ -113,7 +172,7 @@ func (r *reader) localize(text string) string {
 func (r *reader) shell(ctx context.Context, script string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "bash", "-eu", "-o", "pipefail", "-c", "touch .variables; . ./.variables; set -a\n"+script+"\nexport -p >.variables")
 	cmd.Dir = r.dir
-	cmd.Env = []string{"HOME=" + r.dir, "PATH=" + os.Getenv("PATH")}
+	cmd.Env = []string{"HOME=" + r.dir, "PATH=" + r.dir + ":" + os.Getenv("PATH")}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	return cmd
@@ -149,9 +208,10 @@ func (r *reader) run(b block) {
 func (r *reader) startServer(b block, last int) {
 	r.stopServer()
 	command := strings.TrimSpace(b.script[last:])
-	dev := strings.HasPrefix(command, "./barnabas dev")
+	dev := strings.Contains(command, "barnabas dev")
 	r.ports = map[string]string{}
-	r.pid = ""
+	r.pids = map[string]string{}
+	r.server = b.script
 	if dev {
 		command += " --port 0"
 	} else {
@@ -170,20 +230,18 @@ func (r *reader) startServer(b block, last int) {
 		for _, m := range nodes {
 			id, _ := strconv.Atoi(m[1]) // one digit
 			r.mapNode(id, m[3], m[4], m[5])
-		}
-		if len(nodes) > 0 {
-			r.pid = nodes[0][2]
+			r.pids[m[1]] = m[2]
 		}
 		services := devService.FindAllStringSubmatch(out, -1)
-		for i, m := range services {
-			r.ports[fmt.Sprint(":", 8081+i)] = m[2]
+		for _, m := range services {
+			r.ports[servicePorts[m[1]]] = m[2]
 		}
-		if strings.Contains(out, " is ready") && (!dev || (len(nodes) == 3 && len(services) == 3)) && matches(r.localize(b.output), out) {
+		if strings.Contains(out, " is ready") && (!dev || (len(nodes) == 3 && len(services) == len(servicePorts))) && matches(r.localize(b.output), out) {
 			return nil
 		}
 		return fmt.Errorf("line %d:\n%s\nthe page shows:\n%s\nstandard output:\n%s", b.line, b.script, b.output, out)
 	})
-	if dev {
+	if dev && !strings.Contains(command, "--secure") {
 		r.run(block{script: useDevPorts})
 	}
 }
@@ -207,6 +265,7 @@ func (r *reader) launch(script string) {
 	if err := cmd.Start(); err != nil {
 		r.t.Fatal(err)
 	}
+	r.t.Cleanup(func() { r.stopServer() })
 	r.stopServer = func() {
 		r.stopServer = func() {}
 		defer time.AfterFunc(testwait.Limit, kill).Stop()
