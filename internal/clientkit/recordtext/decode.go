@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"unicode/utf8"
 
 	"barnabas/client"
 	"barnabas/internal/clientkit/recordtext/lookup"
@@ -126,7 +125,7 @@ func (d *Decoder) detect(ctx context.Context, p *Part, r *client.Record, data []
 	if p.Uploaded != nil {
 		return d.withUploaded(*p.Uploaded, data)
 	}
-	if isText(data) {
+	if isText(data) || isTextWithCodes(data) {
 		return Decoded{Format: "text", Text: data}
 	}
 	if msgpack.BeginsWithField(data) {
@@ -195,9 +194,10 @@ func (d *Decoder) convert(c Codec, data []byte) Decoded {
 	return Decoded{Format: c.Format, Text: text, Codec: &d.used}
 }
 
-// plain shows data as text if it is text, and otherwise as hex.
+// plain shows data as text if it is text, and otherwise as hex. Data with a problem was expected to be binary,
+// so a control code is enough to show it as hex.
 func (d *Decoder) plain(data []byte, problem error) Decoded {
-	if isText(data) {
+	if isText(data) || (problem == nil && isTextWithCodes(data)) {
 		return Decoded{Format: "text", Text: data, Problem: problem}
 	}
 	return d.hex(data, problem)
@@ -221,36 +221,4 @@ func integer(b []byte) (n int64, ok bool) {
 		return int64(binary.BigEndian.Uint64(b)), true
 	}
 	return 0, false
-}
-
-// isText reports whether data is UTF-8 with no control characters but tabs and line ends.
-func isText(data []byte) bool {
-	const spaces, highBits = 0x2020202020202020, 0x8080808080808080
-	var all uint64
-	rest := data
-	for ; len(rest) >= 16; rest = rest[16:] {
-		a := binary.LittleEndian.Uint64(rest)
-		b := binary.LittleEndian.Uint64(rest[8:])
-		all |= a | b
-		// Subtracting sets a high bit that was clear only if some byte is less than a space.
-		if (((a-spaces)&^a)|((b-spaces)&^b))&highBits != 0 && hasControl(rest[:16]) {
-			return false
-		}
-	}
-	if hasControl(rest) {
-		return false
-	}
-	if all&highBits == 0 {
-		return utf8.Valid(rest)
-	}
-	return utf8.Valid(data)
-}
-
-func hasControl(data []byte) bool {
-	for _, c := range data {
-		if c < ' ' && c != '\n' && c != '\r' && c != '\t' {
-			return true
-		}
-	}
-	return false
 }

@@ -4,6 +4,7 @@
 // Files:
 //
 //	decode.go           Decoder, and the detection of formats; package lookup finds schemas
+//	text.go             telling text from binary data
 //	codec.go            conversions between JSON and payloads
 //	internal_topics.go  the records of coordinators
 //	candidate.go        a record as an expression sees it
