@@ -48,11 +48,15 @@ func registryCodec(s *registryclient.Schema, ref lookup.Ref) Codec {
 }
 
 // SchemaCodec returns the codec for writing with a registry's schema. An empty message is the first of a
-// Protobuf schema.
+// Protobuf schema, and another is read as by FullMessageName.
 func SchemaCodec(s *registryclient.Schema, ref lookup.Ref, message string) (*Codec, error) {
 	c := registryCodec(s, ref)
 	if c.Protobuf != nil {
-		c.Message = cmp.Or(message, s.Name())
+		full, err := FullMessageName(c.Protobuf.Messages(), message)
+		if err != nil {
+			return nil, err
+		}
+		c.Message = cmp.Or(full, message, s.Name()) // encoding reports a message that the schema lacks
 	} else if message != "" {
 		return nil, errors.New("only a Protobuf schema has messages")
 	}

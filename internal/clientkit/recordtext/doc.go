@@ -6,6 +6,7 @@
 //	decode.go           Decoder, and the detection of formats; package lookup finds schemas
 //	text.go             telling text from binary data
 //	codec.go            conversions between JSON and payloads
+//	message_name.go     names of Protobuf messages without their package
 //	internal_topics.go  the records of coordinators
 //	candidate.go        a record as an expression sees it
 package recordtext

@@ -42,8 +42,8 @@ func Command() short.Command {
 			{Name: "template", Value: "TEXT", Help: "Print this line for each record, with " + placeholders + "."},
 			{Name: "key-format", Value: "FORMAT", Default: "auto", Choices: recordtext.Formats(), Help: "How keys are decoded."},
 			{Name: "value-format", Value: "FORMAT", Default: "auto", Choices: recordtext.Formats(), Help: "How values are decoded."},
-			{Name: "proto", Value: "FILE", Many: true, Kind: short.File, Help: "A .proto file or a descriptor set, for Protobuf without a registry."},
-			{Name: "message", Value: "NAME", Help: "The message of --proto that the values are."},
+			{Name: "proto", Value: "PATH", Many: true, Kind: short.File, Help: "A .proto file, a directory of them or a descriptor set, for Protobuf without a registry."},
+			{Name: "message", Value: "NAME", Help: "The message of --proto that the values are. A unique name needs no package."},
 			{Name: "key-message", Value: "NAME", Help: "The message of --proto that the keys are."},
 		},
 		Habits: map[string]string{
