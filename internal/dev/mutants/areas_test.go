@@ -61,7 +61,7 @@ var areas = []area{
 	{name: "grouptools", faults: groupToolsFaults},
 	{name: "shortcommands", faults: shortCommandFaults},
 	{name: "failedrequests", faults: failedRequestFaults},
-	{name: "recordcommands", trees: []string{consumeDir, produceDir, recordLineDir}, faults: slices.Concat(recordCommandFaults, produceFaults)},
+	{name: "recordcommands", trees: []string{consumeDir, produceDir, recordLineDir}, faults: slices.Concat(recordCommandFaults, produceFaults, consumeFaults)},
 	{name: "shareconsumer", faults: shareConsumerFaults},
 	{name: "journal", trees: []string{journalDir, upkeepDir}, faults: journalFaults},
 	{name: "remotereads", trees: []string{readerDir}, faults: remoteReadFaults},

@@ -5,6 +5,7 @@
 //  1. Without --follow, a partition is read up to the end that it had at the start. It is complete when the
 //     consumer's position reaches that end, which may be far after its last record.
 //  2. A group's offsets are committed only for records whose lines have been written.
+//  3. If text that is not the stored bytes goes to a file or a pipe, a warning names the first such record.
 //
 // Memory does not depend on the size of the topic. Only --last keeps records, about as many as it prints.
 //
@@ -17,4 +18,5 @@
 //	last.go      finding the newest records
 //	printer.go   the filter, the output and the warnings
 //	template.go  the format of --template
+//	stand_in.go  noticing text that is not the stored bytes
 package consume

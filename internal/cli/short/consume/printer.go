@@ -29,6 +29,7 @@ type printer struct {
 	left        int64 // records to print
 
 	candidate recordtext.Candidate // reused for each record
+	standIns  standIns
 	buffer    []byte
 	err       error // of writing
 
@@ -57,7 +58,7 @@ func newPrinter(c *short.Call) (_ *printer, err error) {
 		if err != nil {
 			return nil, short.Usagef("--template: %w", err)
 		}
-		p.format = t.append
+		p.useTemplate(t)
 	case c.Get("output") == "json":
 		p.format = new(recordline.Writer).Append
 	case c.Get("output") == "raw" && progress.IsTerminal(c.Stdout):
@@ -66,7 +67,7 @@ func newPrinter(c *short.Call) (_ *printer, err error) {
 		p.lineEnd = ""
 		p.format = func(dst []byte, c *recordtext.Candidate) []byte { return append(dst, c.Record.Value...) }
 	default:
-		p.format = func(dst []byte, c *recordtext.Candidate) []byte { return recordline.AppendText(dst, c.DecodeValue()) }
+		p.useTemplate(template{{letter: 'v'}})
 	}
 	registry, err := c.OptionalRegistry()
 	if err != nil {
@@ -75,6 +76,12 @@ func newPrinter(c *short.Call) (_ *printer, err error) {
 	p.hasRegistry = registry != nil
 	p.decoder, err = newDecoder(c, registry)
 	return p, err
+}
+
+// useTemplate makes the printer write text, which unlike JSON lines and raw bytes can have stand-ins.
+func (p *printer) useTemplate(t template) {
+	p.standIns.searching = !progress.IsTerminal(p.Stdout)
+	p.format = func(dst []byte, c *recordtext.Candidate) []byte { return t.append(dst, c, &p.standIns) }
 }
 
 func newDecoder(c *short.Call, registry *registryclient.Client) (*recordtext.Decoder, error) {
@@ -122,6 +129,10 @@ func (p *printer) print(r *client.Record) (more bool) {
 	p.buffer = append(p.format(p.buffer, &p.candidate), p.lineEnd...)
 	if p.candidate.Undecoded != nil {
 		p.note(&p.undecoded, "is not decoded", p.candidate.Undecoded)
+	}
+	if p.standIns.found != "" {
+		p.Warnf("Offset %d of partition %d %s. To copy records unchanged, use -o json.", r.Offset, r.Partition, p.standIns.found)
+		p.standIns.found = ""
 	}
 	p.left--
 	if len(p.buffer) >= bufferBytes && p.flush() != nil {

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 
-	"barnabas/internal/clientkit/recordline"
 	"barnabas/internal/clientkit/recordtext"
 )
 
@@ -52,8 +51,10 @@ func parseTemplate(text string) (t template, err error) {
 	return t, nil
 }
 
-func (t template) append(dst []byte, c *recordtext.Candidate) []byte {
+// append appends the line of a record, and reports to s what it prints for stored bytes.
+func (t template) append(dst []byte, c *recordtext.Candidate, s *standIns) []byte {
 	r := c.Record
+	start := len(dst)
 	for _, p := range t {
 		switch p.letter {
 		case 't':
@@ -63,11 +64,11 @@ func (t template) append(dst []byte, c *recordtext.Candidate) []byte {
 		case 'o':
 			dst = strconv.AppendInt(dst, r.Offset, 10)
 		case 'k':
-			dst = recordline.AppendText(dst, c.DecodeKey())
+			dst = s.appendText(dst, "a key", c.DecodeKey(), r.Key)
 		case 'v':
-			dst = recordline.AppendText(dst, c.DecodeValue())
+			dst = s.appendText(dst, "a value", c.DecodeValue(), r.Value)
 		case 'h':
-			dst = appendHeaders(dst, c)
+			dst = appendHeaders(dst, c, s)
 		case 'd':
 			dst = strconv.AppendInt(dst, r.Timestamp.UnixMilli(), 10)
 		case 'D':
@@ -76,16 +77,18 @@ func (t template) append(dst []byte, c *recordtext.Candidate) []byte {
 			dst = append(dst, p.text...)
 		}
 	}
+	s.checkLine(dst[start:])
 	return dst
 }
 
-func appendHeaders(dst []byte, c *recordtext.Candidate) []byte {
+func appendHeaders(dst []byte, c *recordtext.Candidate, s *standIns) []byte {
 	for i, h := range c.Record.Headers {
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		dst = recordline.AppendText(dst, recordtext.Decoded{Format: "text", Text: []byte(h.Key)})
-		dst = recordline.AppendText(append(dst, '='), c.DecodeHeader(h))
+		name := []byte(h.Key)
+		dst = s.appendText(dst, "a header", recordtext.Decoded{Format: "text", Text: name}, name)
+		dst = s.appendText(append(dst, '='), "a header", c.DecodeHeader(h), h.Value)
 	}
 	return dst
 }

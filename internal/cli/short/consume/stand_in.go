@@ -1,0 +1,53 @@
+package consume
+
+import (
+	"bytes"
+
+	"barnabas/internal/clientkit/recordline"
+	"barnabas/internal/clientkit/recordtext"
+)
+
+// standIns finds the first text that is printed in place of stored bytes (invariant 3). A program that reads the
+// output, such as produce, cannot tell the word null from a tombstone, or hex digits from the bytes they show.
+type standIns struct {
+	// searching is false for a terminal, for output that is exact, and after the first stand-in.
+	searching bool
+	// found completes a sentence about the record with the first stand-in. The printer clears it.
+	found string
+}
+
+// appendText appends the text of stored bytes, and notes if it differs from them. part names them for the user.
+func (s *standIns) appendText(dst []byte, part string, d recordtext.Decoded, stored []byte) []byte {
+	start := len(dst)
+	dst = recordline.AppendText(dst, d)
+	if s.searching && (d.Format == "null" || !bytes.Equal(dst[start:], stored)) {
+		s.note("has " + part + " that is " + describeStandIn(d.Format))
+	}
+	return dst
+}
+
+// checkLine notes a blank line, which produce skips, or with -Z takes for a tombstone if it is empty.
+func (s *standIns) checkLine(line []byte) {
+	if s.searching && len(bytes.TrimSpace(line)) == 0 {
+		s.note("is printed as a blank line, which produce skips")
+	}
+}
+
+func (s *standIns) note(what string) {
+	s.found = what
+	s.searching = false
+}
+
+func describeStandIn(format string) string {
+	switch format {
+	case "null":
+		return "null, and printed as the word null"
+	case "hex":
+		return "printed as hex digits"
+	case "text":
+		return "printed with its line ends or control codes replaced"
+	case "integer":
+		return "printed as a decimal number"
+	}
+	return "decoded from " + format + ", and printed as JSON"
+}
