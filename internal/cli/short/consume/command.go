@@ -31,6 +31,7 @@ func Command() short.Command {
 			{Name: "last", Value: "N", Help: "Start with the newest N records of the topic that pass the filter. With --follow, 0 prints only new ones."},
 			{Name: "since", Value: "TIME", Help: "Start at a time such as 2027-01-02T08:00, or a duration ago such as 10m or 3d."},
 			{Name: "until", Value: "TIME", Help: "End before a time."},
+			{Name: "full-scan", Help: "Read whole partitions to find the records of --since and --until, for timestamps that are not in order."},
 			{Name: "offset", Value: "N", Help: "Start at this offset of each partition."},
 			{Name: "partition", Letter: "p", Value: "N", Many: true, Help: "Read only this partition, or a list such as 0,2."},
 			{Name: "max", Letter: "n", Value: "N", Help: "Stop after N records."},
@@ -63,6 +64,7 @@ func checkCombinations(c *short.Call) error {
 	for _, pair := range [][2]string{
 		{"since", "offset"}, {"until", "follow"}, {"output", "template"},
 		{"group", "last"}, {"group", "since"}, {"group", "offset"}, {"group", "partition"},
+		{"group", "full-scan"}, // the group would commit past the newer records, which it has not printed
 	} {
 		if c.Has(pair[0]) && c.Has(pair[1]) {
 			return short.Usagef("--%s and --%s cannot be combined", pair[0], pair[1])
@@ -70,6 +72,9 @@ func checkCombinations(c *short.Call) error {
 	}
 	if c.Has("proto") != (c.Has("message") || c.Has("key-message")) {
 		return short.Usagef("--proto goes together with --message or --key-message")
+	}
+	if c.Has("full-scan") && !c.Has("since") && !c.Has("until") {
+		return short.Usagef("--full-scan goes together with --since or --until")
 	}
 	if c.Has("group") && c.Get("group") == "" {
 		return short.Usagef("--group is empty")
@@ -99,11 +104,17 @@ func run(c *short.Call) error {
 	}
 	defer closeConsumer(c, consumer)
 	s := &scanner{ctx: c.Context, consumer: consumer, admin: admin.Admin, topic: c.Args[0]}
-	spans, err := wanted.find(c, admin, s)
+	spans, times, err := wanted.find(c, admin, s)
 	if err != nil {
 		return err
 	}
-	return errors.Join(printSpans(c, s, p, wanted, spans), p.finish())
+	p.period = times
+	err = printSpans(c, s, p, wanted, spans)
+	// Nothing is missing if -n has its records, or for a group, whose next run continues at the end of the spans.
+	if err == nil && p.left > 0 && !c.Has("group") {
+		times.lookAhead(s, spans)
+	}
+	return errors.Join(err, p.finish())
 }
 
 func printSpans(c *short.Call, s *scanner, p *printer, wanted selection, spans spans) error {

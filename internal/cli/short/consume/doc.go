@@ -6,6 +6,8 @@
 //     consumer's position reaches that end, which may be far after its last record.
 //  2. A group's offsets are committed only for records whose lines have been written.
 //  3. If text that is not the stored bytes goes to a file or a pipe, a warning names the first such record.
+//  4. A record that existed at the start is printed only if its timestamp is in the period. One that arrives
+//     during --follow is printed whatever its timestamp.
 //
 // Memory does not depend on the size of the topic. Only --last keeps records, about as many as it prints.
 //
@@ -13,9 +15,11 @@
 //
 //	command.go   the options, and the steps of a run
 //	range.go     the offsets to read
+//	period.go    the timestamps to print, and the warning if they are not in order
 //	scan.go      reading up to the ends, or beyond them
 //	group.go     reading as a member of a group
 //	last.go      finding the newest records
+//	memory.go    the memory that records take
 //	printer.go   the filter, the output and the warnings
 //	template.go  the format of --template
 //	stand_in.go  noticing text that is not the stored bytes

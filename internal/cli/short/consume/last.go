@@ -82,7 +82,7 @@ func readWindows(s *scanner, windows spans, count int, matches func(*client.Reco
 		}
 		return true
 	}
-	err := s.read(scan{spans: windows, visit: visit, flush: func() error { return nil }})
+	err := s.read(scan{spans: windows, visit: visit})
 	return found, err
 }
 

@@ -23,6 +23,7 @@ type printer struct {
 	tool.IO
 	decoder     *recordtext.Decoder
 	hasRegistry bool
+	period      *period
 	filter      *expression.Program // nil for all records
 	format      func(dst []byte, c *recordtext.Candidate) []byte
 	lineEnd     string
@@ -107,6 +108,9 @@ func newDecoder(c *short.Call, registry *registryclient.Client) (*recordtext.Dec
 func (p *printer) visit(r *client.Record) (more bool) { return !p.matches(r) || p.print(r) }
 
 func (p *printer) matches(r *client.Record) bool {
+	if !p.period.includes(r) {
+		return false
+	}
 	if p.filter == nil {
 		return true
 	}

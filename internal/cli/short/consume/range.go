@@ -27,6 +27,8 @@ type selection struct {
 	offset       int64
 	last         int
 	since, until time.Time // zero if not given
+	// fullScan leaves it to the timestamps of the records alone which of them are in the period.
+	fullScan bool
 }
 
 func readSelection(c *short.Call) (s selection, err error) {
@@ -48,6 +50,7 @@ func readSelection(c *short.Call) (s selection, err error) {
 			return s, short.Usagef("--%s: %w", name, err)
 		}
 	}
+	s.fullScan = c.Has("full-scan")
 	last, err := c.Int("last", 0, maxLast)
 	if err != nil {
 		return s, err
@@ -57,35 +60,40 @@ func readSelection(c *short.Call) (s selection, err error) {
 	return s, err
 }
 
-// find returns the offsets of the selection.
-func (s selection) find(c *short.Call, admin *tool.Admin, sc *scanner) (spans, error) {
+// find returns the offsets of the selection, and the period that their records must be in.
+func (s selection) find(c *short.Call, admin *tool.Admin, sc *scanner) (spans, *period, error) {
 	partitions, err := s.choosePartitions(sc)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if err := warnOfLeaderless(c, sc, partitions); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	starts, err := sc.consumer.BeginningOffsets(sc.ctx, partitions...)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	// The high watermarks come first, so that only an open transaction puts an end before them.
 	highWatermarks, err := admin.ListOffsets(sc.ctx, client.LatestOffset, partitions...)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	ends, err := sc.consumer.EndOffsets(sc.ctx, partitions...)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
+	}
+	times := newPeriod(s, ends, c.Warnf)
+	if s.fullScan {
+		s.since = time.Time{}
+		s.until = time.Time{}
 	}
 	since, err := offsetsAt(sc, s.since, starts, ends)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	until, err := offsetsAt(sc, s.until, ends, ends)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	found := spans{}
 	var withheld int64
@@ -98,7 +106,7 @@ func (s selection) find(c *short.Call, admin *tool.Admin, sc *scanner) (spans, e
 	if withheld > 0 && !c.Has("follow") {
 		c.Warnf("An open transaction withholds the last %d offsets. --uncommitted reads them.", withheld)
 	}
-	return found, nil
+	return found, times, nil
 }
 
 // warnOfLeaderless explains why the offsets will take long, or never come.

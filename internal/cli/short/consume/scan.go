@@ -29,12 +29,15 @@ type scan struct {
 	addsPartitions bool
 	// visit returns false to end the scan.
 	visit func(*client.Record) (more bool)
-	// flush is called after the records of each poll.
+	// flush, if not nil, is called after the records of each poll.
 	flush func() error
 }
 
 // read visits the records of the spans, those of each partition in order (invariant 1).
 func (s *scanner) read(job scan) error {
+	if job.flush == nil {
+		job.flush = func() error { return nil }
+	}
 	job.spans = maps.Clone(job.spans)
 	maps.DeleteFunc(job.spans, func(_ client.TopicPartition, sp span) bool { return sp.from >= sp.to })
 	if err := s.assign(job.spans, job.spans); err != nil {
