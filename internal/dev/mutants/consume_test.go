@@ -25,4 +25,28 @@ var consumeFaults = []fault{
 		becomes:   "Partition: r.Partition}] && !PLANTED {",
 		test:      "TestRecordsThatArriveWhileFollowingAreNotComparedWithThePeriod",
 	},
+	{
+		name:      "responses_decoded_whole",
+		invariant: consumeDir + " 5",
+		file:      consumeDir + "/memory.go",
+		is:        "s.FetchMemory = fetchMemory",
+		becomes:   "if !PLANTED {\ns.FetchMemory = fetchMemory\n}",
+		test:      "TestHighlyCompressedRecordsStayWithinTheMemoryLimit",
+	},
+	{
+		name:      "complete_partition_keeps_its_records",
+		invariant: consumeDir + " 5",
+		file:      consumeDir + "/scan.go",
+		is:        "return errors.Join(s.consumer.Pause(p), ",
+		becomes:   "if PLANTED {\nreturn s.consumer.Pause(p)\n}\nreturn errors.Join(s.consumer.Pause(p), ",
+		test:      "TestHighlyCompressedRecordsStayWithinTheMemoryLimit",
+	},
+	{
+		name:      "last_keeps_every_record",
+		invariant: consumeDir + " 5",
+		file:      consumeDir + "/last_entries.go",
+		is:        "k.used+e.size <= lastMemory {",
+		becomes:   "k.used+e.size <= lastMemory || PLANTED {",
+		test:      "TestHighlyCompressedRecordsStayWithinTheMemoryLimit",
+	},
 }

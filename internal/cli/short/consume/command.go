@@ -1,6 +1,7 @@
 package consume
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -119,16 +120,12 @@ func run(c *short.Call) error {
 
 func printSpans(c *short.Call, s *scanner, p *printer, wanted selection, spans spans) error {
 	if c.Has("last") {
-		records, err := findLast(s, spans, wanted.last, p.matches)
+		newest, err := findLast(s, spans, wanted.last, p.matches)
 		if err != nil {
 			return err
 		}
-		for _, r := range records {
-			if !p.print(r) {
-				return p.flush()
-			}
-		}
-		if err := p.flush(); err != nil {
+		err = visitEntries(s, newest, p.print)
+		if err := cmp.Or(p.flush(), err); err != nil || p.left == 0 {
 			return err
 		}
 		for partition, sp := range spans {
@@ -177,7 +174,7 @@ func openConsumer(c *short.Call) (*client.Consumer, error) {
 	if c.Has("uncommitted") {
 		properties["isolation.level"] = "read_uncommitted"
 	}
-	return tool.OpenConsumer(c.IO, properties, client.ReportProgress())
+	return tool.OpenConsumer(c.IO, properties, client.ReportProgress(), limitFetches())
 }
 
 func closeConsumer(c *short.Call, consumer *client.Consumer) {

@@ -8,19 +8,20 @@
 //  3. If text that is not the stored bytes goes to a file or a pipe, a warning names the first such record.
 //  4. A record that existed at the start is printed only if its timestamp is in the period. One that arrives
 //     during --follow is printed whatever its timestamp.
-//
-// Memory does not depend on the size of the topic. Only --last keeps records, about as many as it prints.
+//  5. Memory does not depend on the size of the topic, its compression or its partitions. The records in memory
+//     are those of two responses of each broker, each within fetchMemory, and those of --last, within lastMemory.
 //
 // Files:
 //
-//	command.go   the options, and the steps of a run
-//	range.go     the offsets to read
-//	period.go    the timestamps to print, and the warning if they are not in order
-//	scan.go      reading up to the ends, or beyond them
-//	group.go     reading as a member of a group
-//	last.go      finding the newest records
-//	memory.go    the memory that records take
-//	printer.go   the filter, the output and the warnings
-//	template.go  the format of --template
-//	stand_in.go  noticing text that is not the stored bytes
+//	command.go       the options, and the steps of a run
+//	range.go         the offsets to read
+//	period.go        the timestamps to print, and the warning if they are not in order
+//	scan.go          reading up to the ends, or beyond them
+//	group.go         reading as a member of a group
+//	last.go          finding the newest records
+//	last_entries.go  keeping those records, or reading them again
+//	memory.go        the limits of memory
+//	printer.go       the filter, the output and the warnings
+//	template.go      the format of --template
+//	stand_in.go      noticing text that is not the stored bytes
 package consume

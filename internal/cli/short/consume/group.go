@@ -110,8 +110,10 @@ func (s *scanner) pauseCompleted(job scan) (all bool, err error) {
 		}
 		if position < job.spans[p].to {
 			all = false
-		} else if err := s.consumer.Pause(p); err != nil {
-			return false, err
+		} else if position != stoppedPosition {
+			if err := s.stopReading(p); err != nil {
+				return false, err
+			}
 		}
 	}
 	return all, nil

@@ -1,28 +1,16 @@
 package consume
 
 import (
-	"bytes"
 	"cmp"
+	"maps"
 	"math"
 	"slices"
-	"strings"
 
 	"barnabas/client"
 )
 
-const (
-	// maxLast bounds the records that --last keeps in memory.
-	maxLast = 100_000
-	// windowGrowth is how much longer each window is than the one after it.
-	windowGrowth = 4
-)
-
-// ranked is a record with the oldest timestamp of it and the later matches of its partition. Timestamps need
-// not grow within a partition, and ranks do, so the newest by rank are the last ones of each partition.
-type ranked struct {
-	*client.Record
-	rank int64
-}
+// windowGrowth is how much longer each window is than the one after it.
+const windowGrowth = 4
 
 // backlog is what has not been read of a partition.
 type backlog struct {
@@ -30,67 +18,73 @@ type backlog struct {
 	rank int64 // of the earliest match that has been read
 }
 
-// findLast returns the newest count records of the spans that match, oldest first. Kafka reads only forwards,
-// and offsets say nothing of how many records they have, so it reads growing windows, each before the last.
-func findLast(s *scanner, all spans, count int, matches func(*client.Record) bool) ([]*client.Record, error) {
-	backlogs := map[client.TopicPartition]*backlog{}
-	for p, sp := range all {
-		backlogs[p] = &backlog{span: sp, rank: math.MaxInt64}
-	}
-	var newest []ranked
-	for length := int64(count/len(all) + 2); count > 0; length = min(length, math.MaxInt64/windowGrowth) * windowGrowth {
-		windows := spans{}
-		for p, b := range backlogs {
-			if b.from < b.to && (len(newest) < count || b.rank > newest[0].rank) {
-				windows[p] = span{from: max(b.from, b.to-length), to: b.to}
-			}
-		}
-		if len(windows) == 0 {
-			break
-		}
-		found, err := readWindows(s, windows, count, matches)
-		if err != nil {
-			return nil, err
-		}
-		for p, window := range windows {
-			b := backlogs[p]
-			b.to = window.from
-			for _, r := range slices.Backward(found[p.Partition]) {
-				b.rank = min(b.rank, r.Timestamp.UnixMilli())
-				newest = append(newest, ranked{Record: r, rank: b.rank})
-			}
-		}
-		slices.SortFunc(newest, func(a, b ranked) int {
-			return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Offset, b.Offset))
-		})
-		newest = slices.Delete(newest, 0, max(0, len(newest)-count))
-	}
-	records := make([]*client.Record, len(newest))
-	for i, r := range newest {
-		records[i] = r.Record
-	}
-	return records, nil
+// lastSearch is the state of findLast.
+type lastSearch struct {
+	scanner  *scanner
+	count    int
+	matches  func(*client.Record) bool
+	backlogs map[client.TopicPartition]*backlog
+	newest   []entry // at most count, oldest first
+	kept     keeper
 }
 
-// readWindows returns the last count matches of each window, by partition.
-func readWindows(s *scanner, windows spans, count int, matches func(*client.Record) bool) (map[int32][]*client.Record, error) {
-	found := map[int32][]*client.Record{}
-	visit := func(r *client.Record) bool {
-		if matches(r) {
-			list := append(found[r.Partition], detach(r))
-			found[r.Partition] = list[max(0, len(list)-count):]
+// findLast returns the newest count records of the spans that match, oldest first. Kafka reads only forwards,
+// and offsets say nothing of how many records they have, so it reads growing windows, each before the last.
+func findLast(s *scanner, all spans, count int, matches func(*client.Record) bool) ([]entry, error) {
+	l := &lastSearch{scanner: s, count: count, matches: matches, backlogs: map[client.TopicPartition]*backlog{}}
+	for p, sp := range all {
+		l.backlogs[p] = &backlog{span: sp, rank: math.MaxInt64}
+	}
+	for length := int64(count/len(all) + 2); count > 0; length = min(length, math.MaxInt64/windowGrowth) * windowGrowth {
+		open := slices.DeleteFunc(slices.Collect(maps.Keys(l.backlogs)), l.isExhausted)
+		if len(open) == 0 {
+			break
+		}
+		// A window yields up to count entries, so long windows are read in a few partitions at a time.
+		for partitions := range slices.Chunk(open, maxCandidates/int(min(length, int64(count)))) {
+			if err := l.readWindows(partitions, length); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return l.newest, nil
+}
+
+// isExhausted reports whether the backlog of a partition cannot have one of the newest records.
+func (l *lastSearch) isExhausted(p client.TopicPartition) bool {
+	b := l.backlogs[p]
+	return b.from >= b.to || (len(l.newest) == l.count && b.rank <= l.newest[0].rank)
+}
+
+// readWindows reads the last length offsets of the partitions' backlogs, and merges their matches into newest.
+func (l *lastSearch) readWindows(partitions []client.TopicPartition, length int64) error {
+	windows := spans{}
+	for _, p := range partitions {
+		b := l.backlogs[p]
+		windows[p] = span{from: max(b.from, b.to-length), to: b.to}
+	}
+	found := map[int32][]entry{}
+	visit := func(r *client.Record) (more bool) {
+		if l.matches(r) {
+			found[r.Partition] = append(l.kept.trim(found[r.Partition], l.count-1), l.kept.add(r))
 		}
 		return true
 	}
-	err := s.read(scan{spans: windows, visit: visit})
-	return found, err
-}
-
-// detach copies a record, which would otherwise keep its whole fetch in memory.
-func detach(r *client.Record) *client.Record {
-	own := &client.Record{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Timestamp: r.Timestamp, Key: bytes.Clone(r.Key), Value: bytes.Clone(r.Value)}
-	for _, h := range r.Headers {
-		own.Headers = append(own.Headers, client.Header{Key: strings.Clone(h.Key), Value: bytes.Clone(h.Value)})
+	if err := l.scanner.read(scan{spans: windows, visit: visit}); err != nil {
+		return err
 	}
-	return own
+	for p, window := range windows {
+		b := l.backlogs[p]
+		b.to = window.from
+		for _, e := range slices.Backward(found[p.Partition]) {
+			b.rank = min(b.rank, e.rank)
+			e.rank = b.rank
+			l.newest = append(l.newest, e)
+		}
+	}
+	slices.SortFunc(l.newest, func(a, b entry) int {
+		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.partition, b.partition), cmp.Compare(a.offset, b.offset))
+	})
+	l.newest = l.kept.trim(l.newest, l.count)
+	return nil
 }

@@ -4,7 +4,26 @@ import (
 	"unsafe"
 
 	"barnabas/client"
+	"barnabas/internal/clientopt"
 )
+
+// The limits of invariant 5, which docs/reference/limits.md states.
+const (
+	// fetchMemory bounds the decoded records of one broker's response, apart from its last batch. The size of a
+	// response cannot do that, since compressed records may take thousands of times as much.
+	fetchMemory = 8 << 20
+	// lastMemory bounds the records that --last keeps, apart from one that is larger by itself.
+	lastMemory = 32 << 20
+	// maxLast bounds the number of records that --last prints, and maxCandidates those that it finds before it
+	// chooses among them. It keeps an entry for each.
+	maxLast       = 100_000
+	maxCandidates = 2 * maxLast
+)
+
+// limitFetches returns the consumer's option for fetchMemory.
+func limitFetches() client.Option {
+	return client.EngineOption(clientopt.With(func(s *clientopt.Settings) { s.FetchMemory = fetchMemory }))
+}
 
 // memoryOf returns about how many bytes a record takes in memory.
 func memoryOf(r *client.Record) int64 {

@@ -10,8 +10,12 @@ import (
 	"barnabas/client"
 )
 
-// checkInterval is how often a scan that waits, or follows, looks for changes of the topic.
-const checkInterval = 3 * time.Second
+const (
+	// checkInterval is how often a scan that waits, or follows, looks for changes of the topic.
+	checkInterval = 3 * time.Second
+	// stoppedPosition is the consumer's position in a partition that is complete. It is never fetched or committed.
+	stoppedPosition = math.MaxInt64
+)
 
 // scanner reads one topic.
 type scanner struct {
@@ -73,16 +77,22 @@ func (s *scanner) assign(all, fresh spans) error {
 	if len(all) == 0 {
 		return nil
 	}
-	err := errors.Join(s.consumer.Assign(all.partitions()...), s.consumer.Resume(all.partitions()...))
+	err := s.consumer.Assign(all.partitions()...)
 	for p, sp := range fresh {
 		err = errors.Join(err, s.consumer.Seek(p, sp.from))
 	}
-	return err
+	return errors.Join(err, s.consumer.Resume(all.partitions()...))
 }
 
 func (s *scanner) complete(job scan, p client.TopicPartition) error {
 	delete(job.spans, p)
-	return s.consumer.Pause(p)
+	return s.stopReading(p)
+}
+
+// stopReading pauses a partition, and moves it beyond any end so that the consumer drops what it has fetched
+// ahead. A paused partition would otherwise keep those records, and many partitions add up (invariant 5).
+func (s *scanner) stopReading(p client.TopicPartition) error {
+	return errors.Join(s.consumer.Pause(p), s.consumer.Seek(p, stoppedPosition))
 }
 
 // poll returns no records and no error after the wait.
