@@ -43,7 +43,7 @@ func Command() short.Command {
 			{Name: "key-schema", Value: "SCHEMA", Default: recordline.Auto, Kind: short.Subject, Help: "The same for the keys."},
 			{Name: "schemas-from", Value: "SOURCE", Kind: short.Profile,
 				Help: "Register the schemas of JSON lines that the topic's subjects lack. SOURCE is the profile, or the URL, of the registry that the lines come from."},
-			{Name: "proto", Value: "FILE", Many: true, Kind: short.File, Help: "A .proto file or a descriptor set, for Protobuf without a registry."},
+			{Name: "proto", Value: "PATH", Many: true, Kind: short.File, Help: "A .proto file, a directory of them or a descriptor set, for Protobuf without a registry."},
 			{Name: "message", Value: "NAME", Help: "The Protobuf message of the values. The default is the first of a registry's schema."},
 			{Name: "key-message", Value: "NAME", Help: "The same for the keys."},
 		},
