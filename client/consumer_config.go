@@ -48,6 +48,7 @@ type consumerConfig struct {
 	maxRecords      int
 	reportProgress  bool
 	fetchMemory     int64 // see clientopt.Settings
+	noPausedRecords bool  // see clientopt.Settings
 	onCompacted     func(topic string, partition int32)
 	onTopic         func(topic string, id [16]byte, partitions int)
 	onMembership    func(confirm func(context.Context) error)
@@ -106,6 +107,7 @@ func configureConsumer(properties Properties, options []Option) (config consumer
 	config.includeInternal = !v.isTrue("exclude.internal.topics", true)
 	config.reportProgress = s.ReportProgress
 	config.fetchMemory = s.FetchMemory
+	config.noPausedRecords = s.NoPausedRecords
 	config.onCompacted = s.OnCompacted
 	config.onTopic = s.OnTopic
 	config.onMembership = s.OnMembership

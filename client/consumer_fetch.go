@@ -70,7 +70,7 @@ func (c *Consumer) fetchIfDueLocked(f *fetcher, now time.Time) {
 		defer cancel()
 		response, err := c.engine.Broker(int(f.broker)).Request(ctx, request)
 		var results []fetchResult
-		limit := &decodeLimit{bytes: c.fetchMemory}
+		limit := &decodeLimit{bytes: c.fetchMemory, shared: c.noPausedRecords}
 		if err == nil {
 			err = kerr.ErrorForCode(response.(*kmsg.FetchResponse).ErrorCode)
 		}
@@ -167,7 +167,7 @@ func (c *Consumer) fetchRequestLocked(f *fetcher) (*kmsg.FetchRequest, map[Topic
 		one.FetchOffset = p.position
 		one.CurrentLeaderEpoch = p.leaderEpoch
 		one.PartitionMaxBytes = maxPartitionBytes
-		if c.fetchMemory > 0 {
+		if c.fetchMemory > 0 && !c.noPausedRecords {
 			// Every partition may be paused while it holds its share.
 			one.PartitionMaxBytes = min(one.PartitionMaxBytes, max(request.MaxBytes/int32(len(c.partitions)), p.batchBytes, minWireBytes))
 		}

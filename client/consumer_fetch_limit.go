@@ -28,6 +28,7 @@ var errDecodeLimit = errors.New("the decoded records have reached their memory l
 type decodeLimit struct {
 	kgo.Decompressor
 	bytes      int64
+	shared     bool  // the batches stay in the response, and are not copied
 	used, wire int64 // the memory of the decoded batches, and their size in the response
 
 	// batches are those of the current partition that are not yet counted.
@@ -69,8 +70,8 @@ func (l *decodeLimit) shuffle(response *kmsg.FetchResponse) {
 func shuffle[T any](s []T) { rand.Shuffle(len(s), func(i, j int) { s[i], s[j] = s[j], s[i] }) }
 
 // cut drops the batches of a partition that cannot fit even before decompression, and returns
-// the size of the largest batch. It copies the others, so that the records of a paused partition do
-// not keep the whole response in memory.
+// the size of the largest batch. Unless shared is set it copies the others, so that the records of a
+// paused partition do not keep the whole response in memory.
 func (l *decodeLimit) cut(p *kmsg.FetchResponseTopicPartition) (largest int32) {
 	if l.bytes == 0 {
 		return 0
@@ -90,7 +91,10 @@ func (l *decodeLimit) cut(p *kmsg.FetchResponseTopicPartition) (largest int32) {
 		used = used + int64(size) + records*decodedRecordBytes
 		largest = max(largest, int32(size))
 	}
-	p.RecordBatches = slices.Clone(p.RecordBatches[:end])
+	p.RecordBatches = p.RecordBatches[:end]
+	if !l.shared {
+		p.RecordBatches = slices.Clone(p.RecordBatches)
+	}
 	l.batches = p.RecordBatches
 	return largest
 }

@@ -38,6 +38,9 @@ type Settings struct {
 	// FetchMemory, if positive, bounds the memory of the decoded records of one fetch response,
 	// apart from its last batch.
 	FetchMemory int64
+	// NoPausedRecords promises that a consumer leaves no fetched records in paused partitions. FetchMemory then
+	// neither divides a response among the partitions nor copies their batches out of it, which both cost throughput.
+	NoPausedRecords bool
 	// OnCompacted is called, from any goroutine, when a consumer finds that compaction has removed records
 	// of a partition. It is called before Poll returns the records after them.
 	OnCompacted func(topic string, partition int32)
