@@ -172,7 +172,7 @@ func TestProducedRecordsAreDecoded(t *testing.T) {
 	c, _ := start(t, 1, nil)
 	for i, test := range []struct{ format, text, asked, want string }{
 		{"null", "", "", "null "}, {"text", "", "", "text "}, {"hex", "", "", "text "}, {"text", "grüß", "", "text grüß"},
-		{"json", `{"a": 1}`, "", `json {"a": 1}`}, {"text", `{"a"`, "", `text {"a"`}, {"text", "\x1b[2J", "", "hex 1b5b324a"},
+		{"json", `{"a": 1}`, "", `json {"a": 1}`}, {"text", `{"a"`, "", `text {"a"`}, {"text", "\x1b[2J", "", "text \x1b[2J"},
 		{"hex", "ff ff ff fe", "integer", "integer -2"}, {"base64", "AAAA", "integer", "hex 000000"}, {"hex", "61ff", "text", "text a\uFFFD"},
 	} {
 		var m message
