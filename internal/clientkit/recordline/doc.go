@@ -23,6 +23,7 @@
 //	other_registry.go  finding a schema that has another id here
 //	register.go     copying a schema from another registry
 //	schemas.go      the schemas with which lines are encoded
+//	report.go       a Reader's warnings, and its summary of the encodings
 //	fingerprint.go  a name for a schema that does not depend on the registry
 //	definitions.go  Protobuf definitions in files
 package recordline

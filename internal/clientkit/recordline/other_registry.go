@@ -80,7 +80,8 @@ func (r *Reader) search(ctx context.Context, named namedSchema) (lookup.Ref, err
 	}
 	subjects, err := r.Registry.Subjects(ctx)
 	for _, subject := range slices.DeleteFunc(subjects, func(s string) bool { return s == named.subject }) {
-		if id, err = r.searchSubject(ctx, subject, named.hash); id != 0 || registryclient.IsRegistryFault(err) {
+		id, err = r.searchSubject(ctx, subject, named.hash)
+		if id != 0 || registryclient.IsRegistryFault(err) {
 			return lookup.Ref{ID: id}, err
 		}
 	}

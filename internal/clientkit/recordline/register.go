@@ -61,7 +61,8 @@ func (r *Reader) copySchema(ctx context.Context, d registryclient.Description, d
 		if err != nil {
 			return 0, 0, fmt.Errorf("--schemas-from: cannot read the subject %s: %w", reference.Subject, err)
 		}
-		if _, d.References[i].Version, err = r.copySchema(ctx, referred, depth+1); err != nil {
+		_, d.References[i].Version, err = r.copySchema(ctx, referred, depth+1)
+		if err != nil {
 			return 0, 0, err
 		}
 	}

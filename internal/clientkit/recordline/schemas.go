@@ -72,65 +72,6 @@ type Reader struct {
 	mixed, plain bool
 }
 
-func (r *Reader) warn(format string, args ...any) {
-	if r.Warn != nil {
-		r.Warn(format, args...)
-	}
-}
-
-// isFirst reports whether it is called with a name for the first time. The names are constants.
-func (r *Reader) isFirst(name string) bool {
-	if r.warned == nil {
-		r.warned = map[string]bool{}
-	}
-	first := !r.warned[name]
-	r.warned[name] = true
-	return first
-}
-
-func (r *Reader) warnOnce(text string) {
-	if r.isFirst(text) {
-		r.warn("%s", text)
-	}
-}
-
-// encoding is a format, with the id of its schema if the registry has one.
-type encoding struct {
-	format string
-	id     int32
-}
-
-// noteEncoding is called for each key and value that is not null. codec is nil if it is written as it is.
-func (r *Reader) noteEncoding(at registryclient.Place, codec *recordtext.Codec) {
-	switch {
-	case at.Key:
-	case codec == nil || codec.Format == "msgpack":
-		r.plain = true
-	default:
-		e := encoding{format: codec.Format, id: codec.Ref.ID}
-		r.first = cmp.Or(r.first, e)
-		r.mixed = r.mixed || e != r.first
-	}
-}
-
-// Encoding says how the values so far were encoded. JSON and Avro look alike when they are read, so this is
-// where a user sees that a registry was missing.
-func (r *Reader) Encoding() string {
-	switch {
-	case r.plain && r.first.format != "":
-		return "some with a schema and some without"
-	case r.mixed:
-		return "with several schemas"
-	case r.first.id != 0:
-		return fmt.Sprintf("as %s with schema %d", r.first.format, r.first.id)
-	case r.first.format != "":
-		return "as " + r.first.format
-	case r.Registry == nil:
-		return "without a schema: no registry is configured (--registry)"
-	}
-	return "without a schema"
-}
-
 type codecKey struct {
 	ref              lookup.Ref
 	subject, message string
@@ -267,31 +208,6 @@ func (r *Reader) schemaCodec(ctx context.Context, key codecKey) (*recordtext.Cod
 		r.codecs.Put(key, codec, maxCodecs)
 	}
 	return codec, err
-}
-
-// decoderFor returns a decoder that reads bytes in the format of d.
-func (r *Reader) decoderFor(d datum) (_ *recordtext.Decoder, err error) {
-	part := recordtext.Part{Format: d.format}
-	switch {
-	case d.hasRef():
-		part.Format = "registry"
-	case d.format == "json":
-		part.Format = "text"
-	case d.format == "internal":
-		part.Format = "auto"
-	case d.format == "protobuf" && r.Definitions == nil:
-		return nil, SchemaError{errors.New("the line has Protobuf without a schema id; name its definitions with --proto")}
-	case d.format == "protobuf":
-		part.Format = "auto"
-		part.Uploaded, err = MessageCodec(r.Definitions, d.message)
-		if err != nil {
-			return nil, err
-		}
-	}
-	if r.finder == nil {
-		r.finder = NewFinder(r.Registry)
-	}
-	return recordtext.NewDecoder(r.finder, part, part)
 }
 
 // NewFinder returns a finder of schemas. registry is nil if the cluster has none.
