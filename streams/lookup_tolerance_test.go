@@ -18,6 +18,10 @@ type timedInput struct {
 	ms                int
 }
 
+func timed(topic, key, value string, ms int) timedInput {
+	return timedInput{topic: topic, key: key, value: value, ms: ms}
+}
+
 // lookupRig has the parts of a topology that looks up the topic rows after a repartition.
 type lookupRig struct {
 	b       *streams.Builder
@@ -56,8 +60,8 @@ func (r lookupRig) backlog(t *testing.T, schedule streamstest.Schedule, properti
 
 func TestLookupBehindARepartitionTakesTheFirstLaterRowWithinTheTolerance(t *testing.T) {
 	out := streams.NewTopic("out", text, text)
-	event := timedInput{"events", "k", "e", 10_000}
-	row := func(value string, ms int) timedInput { return timedInput{"rows", "k", value, ms} }
+	event := timed("events", "k", "e", 10_000)
+	row := func(value string, ms int) timedInput { return timed("rows", "k", value, ms) }
 	plain := func(r lookupRig) { r.lookUp(r.rekeyed, r.rows).To(out) }
 	filtered := func(r lookupRig) {
 		r.lookUp(r.rekeyed, r.rows.Filter(func(_, value string) bool { return value != "pending" })).To(out)
@@ -85,14 +89,15 @@ func TestLookupBehindARepartitionTakesTheFirstLaterRowWithinTheTolerance(t *test
 		"a direct lookup in the same table gets no later row": {func(r lookupRig) {
 			plain(r)
 			r.lookUp(streams.From(r.b, streams.NewTopic("direct", text, text)), r.rows).To(out)
-		}, nil, []timedInput{event, {"direct", "k", "d1", 10_500}, row("a", 11_000), {"direct", "k", "d2", 11_500}, row("b", 12_000)}, []string{"d1=", "d2=a", "e=a"}},
+		}, nil, []timedInput{event, timed("direct", "k", "d1", 10_500), row("a", 11_000), timed("direct", "k", "d2", 11_500), row("b", 12_000)}, []string{"d1=", "d2=a", "e=a"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for seed := range uint64(12) {
 				r := newLookupRig()
 				c.build(r)
 				got := r.backlog(t, streamstest.Schedule{Partitions: 1 + int32(seed%2), Threads: 1 + int(seed/2%2), Seed: seed}, c.properties, c.input...)
-				if slices.Sort(got); !slices.Equal(got, c.want) {
+				slices.Sort(got)
+				if !slices.Equal(got, c.want) {
 					t.Fatalf("seed %d: got %q, want %q", seed, got, c.want)
 				}
 			}
@@ -116,7 +121,7 @@ func TestRowsThatAreTakenEarlyDoNotMakeAPunctuatorRunEarly(t *testing.T) {
 		}).To(streams.NewTopic("out", text, text))
 		var input []timedInput
 		for second := range 7 {
-			input = append(input, timedInput{"events", fmt.Sprint(second), "e", 1000 * second}, timedInput{"rows", fmt.Sprint(second), "v", 1000*second + 2500})
+			input = append(input, timed("events", fmt.Sprint(second), "e", 1000*second), timed("rows", fmt.Sprint(second), "v", 1000*second+2500))
 		}
 		got := r.backlog(t, streamstest.Schedule{Partitions: 1, Seed: seed}, nil, input...)
 		if want := []string{"0:1", "2:3", "4:5", "6:7", "8:7"}; !slices.Equal(got, want) {
@@ -133,7 +138,7 @@ func TestRowsStayInTimeOrderWithAStreamThatTheyAreMergedWith(t *testing.T) {
 		r.lookUp(r.rekeyed, source.ToTable("prices")).To(streams.NewTopic("other", text, text))
 		r.rekeyed.Stream.Merge(source.Stream).To(streams.NewTopic("out", text, text))
 		got := r.backlog(t, streamstest.Schedule{Partitions: 1, Seed: seed}, nil,
-			timedInput{"events", "k", "a", 1000}, timedInput{"prices", "k", "b", 2000}, timedInput{"events", "k", "c", 3000}, timedInput{"prices", "k", "d", 4000})
+			timed("events", "k", "a", 1000), timed("prices", "k", "b", 2000), timed("events", "k", "c", 3000), timed("prices", "k", "d", 4000))
 		if !slices.Equal(got, []string{"a", "b", "c", "d"}) {
 			t.Fatalf("seed %d: got %q", seed, got)
 		}

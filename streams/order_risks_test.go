@@ -64,7 +64,9 @@ func TestNewAndTheDescriptionNameEachOperatorThatDependsOnOrder(t *testing.T) {
 		}},
 		"a table of the results of a lookup": {want: "(store copy)", remedy: "Versioned", build: func(_ *streams.Builder, l, r keyed) {
 			pairs := streams.Lookup(r, r.ToTable("rows"), streams.Inner)
-			values := streams.MapValues(pairs, func(p streams.Record[string, streams.Pair[string, string]]) (string, error) { return p.Value.Right, nil })
+			values := streams.MapValues(pairs, func(p streams.Record[string, streams.Pair[string, string]]) (string, error) {
+				return p.Value.Right, nil
+			})
 			lookup(rekey("r", l), values.ByKey("same", text, text).ToTable("copy"))
 		}},
 		"a foreign-key join": {want: "lookup", remedy: "LookupWithGrace", build: func(b *streams.Builder, l, r keyed) {

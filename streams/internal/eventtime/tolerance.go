@@ -75,7 +75,8 @@ func (in *Input) laterRows() *Input {
 				first = tied
 			}
 		}
-		if first = first.earlierRecord(); first != in {
+		first = first.earlierRecord()
+		if first != in {
 			return first
 		}
 	}
