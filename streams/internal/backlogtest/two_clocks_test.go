@@ -149,3 +149,45 @@ func TestSchedulerFindsTheRowsOfATableThatIsMadeFromAnother(t *testing.T) {
 		})
 	}
 }
+
+// Under at-least-once, a restored table has updates from after the last commit, and gets them again.
+func TestSchedulerRepeatsALookupWithTheSameRowAfterACrash(t *testing.T) {
+	const orders = 400
+	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seeds, 300); seed++ {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			s := simulate(t, seed, pricedOrders(priceTables[seed%2*2]), 3, at(1000), client.Properties{"processing.guarantee": "at_least_once", "commit.interval.ms": "1000"})
+			want := map[string]int{}
+			versions := map[string]int{}
+			for n := range orders {
+				product := fmt.Sprint("p", s.random.IntN(4))
+				change := recordAt("right", product, fmt.Sprint(n), n)
+				versions[product] = n
+				if s.random.IntN(10) == 0 { // The order comes before the first row of its product.
+					product = fmt.Sprint("new", n)
+					versions[product] = n
+					check(t, s.Append(change))
+					change = recordAt("right", product, fmt.Sprint(n), n)
+					change.Timestamp = change.Timestamp.Add(900 * time.Millisecond)
+				}
+				order := recordAt("left", fmt.Sprint("o", n), product, n)
+				order.Timestamp = order.Timestamp.Add(time.Millisecond)
+				if other := fmt.Sprint("p", s.random.IntN(4)); strings.HasPrefix(product, "p") && versions[other] > 0 {
+					order.Value = []byte(other)
+				}
+				check(t, s.Append(change))
+				check(t, s.Append(order))
+				want[fmt.Sprint("found o", n, " ", versions[string(order.Value)])] = 1
+			}
+			for range 8 {
+				s.steps(s.random.IntN(60))
+				check(t, s.Crash())
+			}
+			check(t, s.Settle())
+			got := countLines(s.out, func(*client.Record) bool { return true })
+			for line := range got {
+				got[line] = 1
+			}
+			expectLines(t, got, want)
+		})
+	}
+}

@@ -22,8 +22,12 @@ func (t *Task) Next(untilMs int64) *Input {
 			return nil
 		}
 		rows := in.earlierRows()
+		wait := false
 		if rows == nil {
-			rows = in.laterRows()
+			rows, wait = in.laterRows()
+		}
+		if wait {
+			return nil
 		}
 		if rows == nil {
 			break

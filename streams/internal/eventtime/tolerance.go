@@ -30,7 +30,7 @@ func (in *Input) MayLead(tied []*Input, hasRow func(key []byte) bool) {
 // HidesRows reports whether a lookup by a record must ignore updates, and if so, those after which time. Updates
 // up to the watermark count even for an older record: they were there before its upstream task read it.
 func (t *Task) HidesRows(level int, timestampMs int64, hasRow bool) (afterMs int64, hides bool) {
-	if (t.config.Lookups.LiveLatest && t.liveness.live && hasRow) || !t.frontiers[level].limited() {
+	if t.config.Lookups.LiveLatest && t.liveness.live && hasRow {
 		return 0, false
 	}
 	return max(timestampMs, t.watermark(level, nil)), true
@@ -61,15 +61,25 @@ func (in *Input) follows(rows *Input) bool {
 	return in.task.config.Lookups.ToleranceMs > 0 && rows.tied != nil && rows.Level >= in.Level && !slices.Contains(rows.tied, in)
 }
 
-// laterRows returns an input that goes first because a table has a row within the tolerance of the first record of
-// in, or nil. Only the rows up to the listed end count, so the record does not wait for rows that are still to come.
-func (in *Input) laterRows() *Input {
+// laterRows returns an input that goes first because a table may have the first row of a key within the tolerance of
+// the first record of in, or nil. wait is true if more rows must be fetched to know that. Only the rows up to the listed
+// end count, so the record does not wait for rows that are still to come.
+//
+// Each row that is taken early bypasses the cache and saves the row that it replaces, so none is taken without need.
+func (in *Input) laterRows() (first *Input, wait bool) {
+	key := in.records[0].Key
 	for _, tb := range in.tables {
-		if !tb.decoded || !in.follows(tb.Input) || tb.headTime-in.headTime > in.task.config.Lookups.ToleranceMs ||
-			tb.records[0].Offset >= tb.listedEnd || !tb.mayCreateRowOf(in) || tb.deletesVisibly(in) {
+		if !tb.decoded || !in.follows(tb.Input) || tb.headTime-in.headTime > in.task.config.Lookups.ToleranceMs || tb.records[0].Offset >= tb.listedEnd {
 			continue
 		}
-		first := tb.Input
+		buffered := tb.keys.mayHave(tb.records, key)
+		if (!buffered && tb.hasFetchedFor(in)) || tb.hasRow(key) || tb.deletesVisibly(in) {
+			continue
+		}
+		if !buffered && !tb.full && !tb.caughtUp {
+			return nil, true
+		}
+		first = tb.Input
 		for _, tied := range tb.tied {
 			if tied.decoded && tied.comesBefore(first) {
 				first = tied
@@ -77,21 +87,18 @@ func (in *Input) laterRows() *Input {
 		}
 		first = first.earlierRecord()
 		if first != in {
-			return first
+			return first, false
 		}
 	}
-	return nil
+	return nil, false
 }
 
-// mayCreateRowOf reports whether the key of a stream's first record may lack a row, and get one within the tolerance.
-// Only then are rows taken early, since each of those bypasses the cache and saves the row that it replaces.
-func (tb table) mayCreateRowOf(stream *Input) bool {
-	key := stream.records[0].Key
+// hasFetchedFor reports whether all rows within the tolerance of a stream's first record are known to be buffered.
+func (tb table) hasFetchedFor(stream *Input) bool {
 	first := tb.records[0].Timestamp.UnixMilli()
 	last := tb.records[len(tb.records)-1].Timestamp.UnixMilli()
 	// The event times of the other rows are not known yet. They are their timestamps if that holds for the first.
-	allBuffered := tb.position >= tb.listedEnd || (first == tb.headTime && last-stream.headTime > tb.task.config.Lookups.ToleranceMs)
-	return (!allBuffered || tb.keys.mayHave(tb.records, key)) && !tb.hasRow(key)
+	return tb.position >= tb.listedEnd || (first == tb.headTime && last-stream.headTime > tb.task.config.Lookups.ToleranceMs)
 }
 
 // deletesVisibly reports whether the first row is a deletion that a lookup by the first record of a stream would not

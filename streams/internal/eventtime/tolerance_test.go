@@ -13,13 +13,15 @@ func TestRowIsTakenEarlyOnlyIfItMayBeTheFirstOfTheRecordsKey(t *testing.T) {
 		hasRow    bool
 		lastRowMs int64
 		unfetched int64
-		want      bool
+		full      bool
+		want      string // the topic that is next, if any
 	}{
-		"its key is created":              {key: "b", lastRowMs: 3000, want: true},
-		"its key is updated":              {key: "b", lastRowMs: 3000, hasRow: true},
-		"no row has its key":              {key: "guest", lastRowMs: 3000},
-		"more rows may be within reach":   {key: "guest", lastRowMs: 3000, unfetched: 1, want: true},
-		"further rows are beyond the end": {key: "guest", lastRowMs: 6001, unfetched: 1},
+		"its key is created":              {key: "b", lastRowMs: 3000, want: "rows"},
+		"its key is updated":              {key: "b", lastRowMs: 3000, hasRow: true, want: "events"},
+		"no row has its key":              {key: "guest", lastRowMs: 3000, want: "events"},
+		"more rows may be within reach":   {key: "guest", lastRowMs: 3000, unfetched: 1},
+		"they do not fit the buffer":      {key: "guest", lastRowMs: 3000, unfetched: 1, full: true, want: "rows"},
+		"further rows are beyond the end": {key: "guest", lastRowMs: 6001, unfetched: 1, want: "events"},
 	} {
 		task := NewTask(TaskConfig{Lookups: Lookups{ToleranceMs: 5000}}, time.Time{})
 		events := task.AddInput(InputConfig{Topic: "events", Awaited: true}, client.At(0))
@@ -32,8 +34,13 @@ func TestRowIsTakenEarlyOnlyIfItMayBeTheFirstOfTheRecordsKey(t *testing.T) {
 			{Offset: 1, Key: []byte("b"), Value: []byte("v"), Timestamp: time.UnixMilli(c.lastRowMs)}})
 		rows.SetHeadTime(2000)
 		events.applyTableEnds(1, map[client.TopicPartition]int64{{Topic: "rows"}: 2 + c.unfetched})
-		if early := task.Next(1000) == rows; early != c.want {
-			t.Errorf("%s: the row is taken early: %v", name, early)
+		rows.SetFull(c.full)
+		var got string
+		if next := task.Next(1000); next != nil {
+			got = next.Topic
+		}
+		if got != c.want {
+			t.Errorf("%s: %q is next", name, got)
 		}
 	}
 }

@@ -15,7 +15,7 @@ func KeepEarlier(stream, table *Node) bool {
 	if !stream.repartitioned() {
 		return false
 	}
-	filtered := slices.ContainsFunc(table.Upstream(), func(n *Node) bool { return n.Kind == "filter-table" })
+	filtered := table.filtersOnRead()
 	for _, writer := range table.Upstream() {
 		before := writer.Upstream()[1:]
 		if len(writer.Stores) != 1 || writer.Kind == "process" || slices.ContainsFunc(before, reorders) {
@@ -34,6 +34,12 @@ func KeepEarlier(stream, table *Node) bool {
 		}
 	}
 	return true
+}
+
+// filtersOnRead reports whether a lookup in a table passes a filter on its way to a store.
+func (n *Node) filtersOnRead() bool {
+	isView := n.Kind == "map-table" || n.Kind == "join-tables"
+	return n.Kind == "filter-table" || (isView && slices.ContainsFunc(n.Parents, (*Node).filtersOnRead))
 }
 
 func canKeepEarlier(s *task.StoreSpec) bool { return s.Timestamped && s.Retention == 0 && !s.Global }

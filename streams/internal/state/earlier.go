@@ -55,10 +55,15 @@ func OpenEarlier(w Writer, undo *Undo) (*Earlier, error) {
 	return e, nil
 }
 
-// Save notes that an update at a time replaces a value, which may be nil. If the key already has an
-// update that is not older, the two count as one.
+// Save notes that an update at a time replaces a value, which may be nil. It supersedes the key's updates that are not
+// older, and takes over the value from before them. Those are out of order, or come again after a crash.
 func (e *Earlier) Save(key []byte, time int64, replaced []byte) error {
-	if _, _, known, err := e.At(key, time-1); known || err != nil {
+	before, _, superseded, err := e.At(key, time-1)
+	if superseded && err == nil {
+		replaced = before
+		err = e.deleteFrom(key, time)
+	}
+	if err != nil {
 		return err
 	}
 	if e.undo != nil {
@@ -73,6 +78,30 @@ func (e *Earlier) Save(key []byte, time int64, replaced []byte) error {
 	}
 	e.key = appendEarlierKey(e.key[:0], e.current, key, uint64(time))
 	return e.w.Put(e.key, value)
+}
+
+// deleteFrom deletes the updates of a key from a time on.
+func (e *Earlier) deleteFrom(key []byte, time int64) error {
+	var entries [][]byte
+	for generation := range byte(len(e.greatest)) {
+		err := e.w.Scan(appendEarlierKey(nil, generation, key, uint64(time)), appendEarlierKey(nil, generation, key, math.MaxUint64), func(entry, _ []byte) bool {
+			entries = append(entries, bytes.Clone(entry))
+			return true
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return e.delete(entries)
+}
+
+func (e *Earlier) delete(entries [][]byte) error {
+	for _, entry := range entries {
+		if err := e.w.Put(entry, nil); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // After reports whether any saved update is after a time.
@@ -140,10 +169,5 @@ func (e *Earlier) deleteGeneration(generation byte) error {
 	if len(keys) > maxSingleDeletes {
 		return e.w.DeleteRange(from, to)
 	}
-	for _, key := range keys {
-		if err := e.w.Put(key, nil); err != nil {
-			return err
-		}
-	}
-	return nil
+	return e.delete(keys)
 }

@@ -25,9 +25,16 @@ func (s *Store) openEarlier() {
 	t.keepingEarlier = append(t.keepingEarlier, s)
 }
 
-// updatesAhead reports whether the head of q would update a store past its watermark.
+// updatesAhead reports whether the head of q would update a store past its watermark, or before an update that it has saved.
 func (t *Task) updatesAhead(q *queue, s *Store) bool {
-	return slices.Contains(q.source.Updates, s.spec) && t.time.UpdatesAhead(q.Input, s.level)
+	return slices.Contains(q.source.Updates, s.spec) && (t.time.UpdatesAhead(q.Input, s.level) || s.hasLater(q))
+}
+
+// hasLater reports whether the store has saved an update after the head of q. Under at-least-once, restoration
+// applies the updates that were not committed, and the task then gets their records again.
+func (s *Store) hasLater(q *queue) bool {
+	headTime, _ := q.HeadTime()
+	return s.earlier.After(headTime)
 }
 
 // cacheInTheWay returns a cache that must be flushed before the head of q is processed, or nil. Its updates
@@ -72,7 +79,7 @@ func (r *Restorer) SetCompacted() { r.compacted = true }
 // a missing value may have existed, and a lookup had better find a newer row than none.
 func (r *Restorer) saveEarlier(record *client.Record) error {
 	timestamp := record.Timestamp.UnixMilli()
-	if r.earlier == nil || timestamp <= r.limit {
+	if r.earlier == nil || (timestamp <= r.limit && !r.earlier.After(timestamp)) {
 		return nil
 	}
 	replaced, err := r.Get(record.Key)
@@ -98,10 +105,10 @@ func (s *Store) Earlier(key []byte, timeMs int64) (local []byte, untilMs int64, 
 	return local, untilMs, s.Check(err) && replaced
 }
 
-// hasRow reports whether every lookup in the tables of a source finds a row for a key.
-func (t *Task) hasRow(source *Source, key []byte) bool {
+// hasRow reports whether every lookup in the tables of q finds a row for a key.
+func (t *Task) hasRow(q *queue, key []byte) bool {
 	for _, s := range t.keepingEarlier {
-		if slices.Contains(source.Updates, s.spec) && (s.spec.Filtered || !s.has(key)) {
+		if slices.Contains(q.source.Updates, s.spec) && (s.spec.Filtered || s.hasLater(q) || !s.has(key)) {
 			return false
 		}
 	}
@@ -122,6 +129,6 @@ func (s *Store) has(key []byte) bool {
 // expireEarlier deletes the saved values that no record can need any more.
 func (t *Task) expireEarlier() {
 	for _, s := range t.keepingEarlier {
-		s.Check(s.earlier.Expire(t.time.Released(s.level)))
+		s.Check(s.earlier.Expire(min(t.time.Released(s.level), t.time.Reached(s.level))))
 	}
 }
