@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"math"
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 
 	"barnabas/internal/clientkit/expression"
 )
@@ -24,8 +26,11 @@ type comparison struct {
 	restored []byte
 	copied   int
 	edited   bool
-	// rounded is true if a number had another value than the original that replaces it.
-	rounded bool
+	// exactTool is true if shown has white space. jq and JavaScript write none within a line, and the tools that do, such
+	// as Python, keep integers as they are.
+	exactTool bool
+	// doubt describes the first replacement that may have undone an edit, or is empty.
+	doubt string
 }
 
 // compare compares the JSON that a line shows with that of its stored bytes.
@@ -39,6 +44,8 @@ func compare(shown, original []byte) (*comparison, error) {
 	}
 	c := &comparison{shown: shown, decoder: numberDecoder(shown), numbers: map[float64][]json.Number{}}
 	c.collectNumbers(before)
+	var compact bytes.Buffer
+	c.exactTool = json.Compact(&compact, shown) == nil && compact.Len() < len(shown)
 	now, err := decodeTree(shown)
 	if err == nil {
 		err = c.restoreNumbers(before, now)
@@ -93,6 +100,9 @@ func (c *comparison) restoreNumbers(before, now any) error {
 	if _, opens := token.(json.Delim); !opens || err != nil {
 		return err
 	}
+	if token == json.Delim('[') && !isSameAsDoubles(before, now) {
+		before = nil // the elements may have moved
+	}
 	for i := 0; c.decoder.More(); i++ {
 		var place any = i
 		if token == json.Delim('{') {
@@ -109,8 +119,7 @@ func (c *comparison) restoreNumbers(before, now any) error {
 	return err
 }
 
-// childrenAt returns the members of a name, or the elements at an index. An array whose length has changed gives no
-// element of the original, since its elements may have moved.
+// childrenAt returns the members of a name, or the elements at an index.
 func childrenAt(place, before, now any) (childBefore, childNow any) {
 	if name, isName := place.(string); isName {
 		membersBefore, _ := before.(map[string]any)
@@ -123,15 +132,34 @@ func childrenAt(place, before, now any) (childBefore, childNow any) {
 	switch {
 	case i >= len(elementsNow): // in a member that a later one of its name replaces
 		return nil, nil
-	case len(elementsBefore) != len(elementsNow):
+	case i >= len(elementsBefore):
 		return nil, elementsNow[i]
 	}
 	return elementsBefore[i], elementsNow[i]
 }
 
+// isSameAsDoubles reports whether two trees are equal for a tool that holds numbers as doubles.
+func isSameAsDoubles(a, b any) bool {
+	switch a := a.(type) {
+	case map[string]any:
+		members, ok := b.(map[string]any)
+		return ok && maps.EqualFunc(a, members, isSameAsDoubles)
+	case []any:
+		elements, ok := b.([]any)
+		return ok && slices.EqualFunc(a, elements, isSameAsDoubles)
+	case json.Number:
+		number, ok := b.(json.Number)
+		return ok && double(a) == double(number)
+	}
+	return a == b
+}
+
 // restoreNumber replaces the number that was just read if it is the original's as a tool writes it. One that has
 // moved is recognized by its double.
 func (c *comparison) restoreNumber(number json.Number, before any) error {
+	if c.exactTool && isInteger(number) && number != "0" { // such a tool drops the sign of -0
+		return nil
+	}
 	original, inPlace := before.(json.Number)
 	if !inPlace || double(original) != double(number) {
 		candidates := c.numbers[double(number)]
@@ -139,24 +167,27 @@ func (c *comparison) restoreNumber(number json.Number, before any) error {
 		case len(candidates) == 0 || !isPrintedDouble(number):
 			return nil
 		case len(candidates) > 1:
-			return fmt.Errorf("%.40s may be %.40s or %.40s after rounding; edit it with a tool that keeps all digits, and remove the stored bytes",
+			return fmt.Errorf("%.40s may be %.40s or %.40s after rounding; edit the line with a tool that keeps all digits, such as jq 1.7 or Python",
 				number, candidates[0], candidates[1])
 		case isSameNumber(candidates[0], number):
 			return nil
 		}
 		original = candidates[0]
 	}
-	if !isSameNumber(original, number) {
-		if !isPrintedDouble(number) {
-			return nil
-		}
-		c.rounded = true
+	rounded := !isSameNumber(original, number)
+	if rounded && !isPrintedDouble(number) {
+		return nil
+	}
+	if c.doubt == "" && (rounded || isInteger(number) != isInteger(original)) {
+		c.doubt = fmt.Sprintf("%.40s to %.40s", original, number)
 	}
 	end := int(c.decoder.InputOffset())
 	c.restored = append(append(c.restored, c.shown[c.copied:end-len(number)]...), original...)
 	c.copied = end
 	return nil
 }
+
+func isInteger(number json.Number) bool { return !strings.ContainsAny(string(number), ".eE") }
 
 // double returns the nearest double that is finite, as jq does.
 func double(number json.Number) float64 {

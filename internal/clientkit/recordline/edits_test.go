@@ -39,14 +39,17 @@ func TestAnEditWinsAndAToolsSpellingDoesNot(t *testing.T) {
 		{stored: `{"id": 1, "a": "\u00fc"}`, shown: `{"a":"ü","id":1}`, want: `{"id": 1, "a": "\u00fc"}`},
 		{stored: `{"id": 1}`, shown: `{"id":2}`, want: `{"id":2}`},
 		{stored: `{"id": 1}`, shown: `null`},
-		{stored: `{"a":1,"a":{"b":2.0}}`, shown: `{"a":{"b":2}}`, want: `{"a":1,"a":{"b":2.0}}`},
-		{stored: `[1e999,-0.0]`, shown: `[1.7976931348623157e+308,-0]`, want: `[1e999,-0.0]`, warning: "rounded"},
-		{stored: `[` + big + `]`, shown: `[` + rounded + `]`, want: `[` + big + `]`, warning: "rounded"},
-		{stored: `[` + big + `]`, shown: `[1.2345678901234567e19]`, want: `[` + big + `]`, warning: "rounded"},
+		{stored: `{"a":1,"a":{"b":2.0}}`, shown: `{"a":{"b":2}}`, want: `{"a":1,"a":{"b":2.0}}`, warning: "2.0 to 2"},
+		{stored: `[1e999,-0.0]`, shown: `[1.7976931348623157e+308,-0]`, want: `[1e999,-0.0]`, warning: "as jq changes"},
+		{stored: `[` + big + `]`, shown: `[` + rounded + `]`, want: `[` + big + `]`, warning: "as jq changes"},
+		{stored: `[` + big + `]`, shown: `[1.2345678901234567e19]`, want: `[` + big + `]`, warning: "as jq changes"},
 		{stored: `[` + big + `]`, shown: `[12345678901234567892]`, want: `[12345678901234567892]`},
-		{stored: `{"id":` + big + `,"p":1.50,"s":"a"}`, shown: `{"id":` + rounded + `,"p":1.5,"s":"b"}`, want: `{"id":` + big + `,"p":1.50,"s":"b"}`, warning: "rounded"},
-		{stored: `{"id":` + big + `}`, shown: `{"moved":[` + rounded + `]}`, want: `{"moved":[` + big + `]}`, warning: "rounded"},
-		{stored: `[` + big + `,12345678901234567892,"a"]`, shown: `[` + rounded + `,` + rounded + `,"b"]`, want: `[` + big + `,12345678901234567892,"b"]`, warning: "rounded"},
+		{stored: `{"id":` + big + `,"p":1.50,"s":"a"}`, shown: `{"id":` + rounded + `,"p":1.5,"s":"b"}`, want: `{"id":` + big + `,"p":1.50,"s":"b"}`, warning: "as jq changes"},
+		{stored: `{"id":` + big + `}`, shown: `{"moved":[` + rounded + `]}`, want: `{"moved":[` + big + `]}`, warning: "as jq changes"},
+		{stored: `{"a":[` + big + `,12345678901234567892],"s":1}`, shown: `{"a":[` + rounded + `,` + rounded + `],"s":2}`, want: `{"a":[` + big + `,12345678901234567892],"s":2}`, warning: "as jq changes"},
+		{stored: `[[` + big + `,"b"],[12345678901234567892,"a"]]`, shown: `[[` + rounded + `,"a"],[` + rounded + `,"b"]]`, want: "error"},
+		{stored: `{"p":10.0,"q":1.50}`, shown: `{"p": 10, "q": 1.5}`, want: `{"p": 10, "q": 1.50}`},
+		{stored: `{"n":9007199254740993}`, shown: `{"n": 9007199254740992}`, want: `{"n": 9007199254740992}`},
 		{stored: `[` + big + `,12345678901234567892]`, shown: `[` + rounded + `]`, want: "error"},
 		{stored: `[` + big + `,12345678901234567892]`, shown: `[` + big + `]`, want: `[` + big + `]`},
 		{stored: `{"a":1.0,"b":2}`, shown: `{"a":2,"b":1}`, want: `{"a":2,"b":1}`},
@@ -83,7 +86,7 @@ func FuzzAKeyKeepsItsBytesThroughATool(f *testing.F) {
 		if json.Unmarshal([]byte(lineOf(t, "auto", &client.Record{Timestamp: time.UnixMilli(0), Key: data})), &tree) != nil {
 			return // a number is too large for that tool
 		}
-		respelled, err := json.MarshalIndent(tree, "", " ")
+		respelled, err := json.Marshal(tree)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -127,10 +130,26 @@ func TestRecordsOfOtherToolsAreReadOrRefusedByName(t *testing.T) {
 		`{"Partition":0,"Offset":0,"Key":"k","Value":"v"}`:                 "similar tool",
 		`{"key":"k","value":"v"}`:                                          "whole record",
 		`{"Key":"k","Value":"v"}`:                                          "",
+		`{"partition":"/dev/sda1","offset":2048,"value":93.5}`:             "",
 		`{"offset":5,"value":7}`:                                           "",
 	} {
 		if got := Resemblance([]byte(line)); IsWritten([]byte(line)) || !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("%s resembles %q", line, got)
+		}
+	}
+}
+
+func TestBinaryDataThatAToolHasReplacedGetsAWarning(t *testing.T) {
+	for line, want := range map[string]bool{
+		`{"offset":2,"payload":"a\ufffd"}`:                    true,
+		`{"partition":0,"offset":2,"value":"a\uFFFD"}`:        true,
+		`{"offset":2,"value":"a\ufffd","valueFormat":"text"}`: false,
+	} {
+		warned := false
+		r := newReader()
+		r.Warn = func(string, ...any) { warned = true }
+		if _, err := r.Record(t.Context(), []byte(line)); err != nil || warned != want {
+			t.Errorf("%s: %v, warned: %v", line, err, warned)
 		}
 	}
 }

@@ -36,6 +36,10 @@ func (o object) has(names ...string) bool {
 	return true
 }
 
+func (o object) hasPosition() bool {
+	return json.Unmarshal(o["partition"], new(int32)) == nil && json.Unmarshal(o["offset"], new(int64)) == nil
+}
+
 func (o object) isKcats() bool { return o.has("payload", "offset") }
 
 // isOldDownload also recognizes a line whose member problem was removed, by a format that no Writer gives such a value.
@@ -79,7 +83,7 @@ func Resemblance(text []byte) string {
 	switch {
 	case o.isKcats():
 		return "a record that kcat -J has printed"
-	case o.has("partition", "offset") && (o.has("value") || o.has("topic", "timestamp")):
+	case o.hasPosition() && (o.has("value") || o.has("topic", "timestamp")):
 		return "a record that rpk or a similar tool has printed"
 	case isTyped && strings.Contains(string(text), `"value"`):
 		return "a whole record"
@@ -109,7 +113,7 @@ func parseKcat(text []byte) (l line, err error) {
 			return l, errors.New("kcat has decoded this record with -s, so the line lacks its bytes; use barnabas consume -o json")
 		}
 	}
-	l = line{Topic: k.Topic, Partition: k.Partition, Offset: k.Offset, Timestamp: k.Timestamp, Key: k.Key, KeyFormat: "text", Value: k.Payload, ValueFormat: "text"}
+	l = line{fromKcat: true, Topic: k.Topic, Partition: k.Partition, Offset: k.Offset, Timestamp: k.Timestamp, Key: k.Key, KeyFormat: "text", Value: k.Payload, ValueFormat: "text"}
 	for i := 0; i < len(k.Headers); i += 2 {
 		l.Headers = append(l.Headers, header{Key: quotedOrNull(k.Headers[i]), Value: quotedOrNull(k.Headers[i+1])})
 	}

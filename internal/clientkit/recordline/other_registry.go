@@ -14,10 +14,15 @@ import (
 // maxSearched bounds the versions among which a Reader searches the schemas of lines from another registry.
 const maxSearched = 2000
 
+// errGuessed is the error for data whose id would have to be replaced, although it may be no id.
+var errGuessed = errors.New("its 8 bytes may be an integer or have a schema, and that schema has another id here or none; " +
+	"tell consume which with --key-format or --value-format, integer or registry")
+
 // namedSchema is a schema as the lines of a key or value name it.
 type namedSchema struct {
 	ref           lookup.Ref
 	hash, subject string
+	guessed       bool
 }
 
 // foundSchema is the result of searching a namedSchema.
@@ -48,10 +53,10 @@ func (r *Reader) localRef(ctx context.Context, sourceTopic string, at registrycl
 	if r.Registry == nil {
 		return ref, errNoRegistry
 	}
-	named := namedSchema{ref: ref, hash: d.schemaHash, subject: r.Topic + "-" + partName(at)}
+	named := namedSchema{ref: ref, hash: d.schemaHash, subject: r.Topic + "-" + partName(at), guessed: d.guessed}
 	found, known := r.found.Get(named)
 	if !known {
-		if r.Source != nil && r.choice(at).Schema == Auto {
+		if r.Source != nil && r.choice(at).Schema == Auto && !d.guessed {
 			found.ref, found.err = r.register(ctx, named, sourceTopic, partName(at))
 		} else {
 			found.ref, found.err = r.search(ctx, named)
@@ -60,6 +65,9 @@ func (r *Reader) localRef(ctx context.Context, sourceTopic string, at registrycl
 	}
 	if found.err != nil {
 		return ref, SchemaError{found.err}
+	}
+	if at.Key && found.ref != ref {
+		r.warnOnce("The schema of the keys has another id here, so their bytes change. Add -p auto to put them in the partitions that producers will choose.")
 	}
 	return found.ref, nil
 }
@@ -73,6 +81,8 @@ func (r *Reader) search(ctx context.Context, named namedSchema) (lookup.Ref, err
 		return named.ref, nil
 	case err != nil && (named.hash == "" || registryclient.IsRegistryFault(err)):
 		return named.ref, fmt.Errorf("cannot read the schema: %w", err)
+	case named.guessed:
+		return named.ref, errGuessed
 	}
 	id, err := r.searchSubject(ctx, named.subject, named.hash)
 	if id != 0 || err != nil {
@@ -119,4 +129,14 @@ func (r *Reader) searchSubject(ctx context.Context, subject, hash string) (int32
 	}
 	r.versions[subject] = ids
 	return ids[hash], nil
+}
+
+// warnOfUndecoded is for data that is copied as it is. A user who names the source's registry expects other ids.
+func (r *Reader) warnOfUndecoded(at registryclient.Place, data []byte) {
+	if r.Source == nil || data == nil {
+		return
+	}
+	if claim, found := lookup.Peek(at, data); found && !claim.Doubtful {
+		r.warnOnce("Some records begin like a schema id, but consume has not decoded them. They keep that id, which may name another schema here. Give consume the source's registry.")
+	}
 }

@@ -40,6 +40,7 @@ type line struct {
 	KeySchemaID   int32           `json:"keySchemaId"`
 	KeySchemaHash string          `json:"keySchemaHash"`
 	KeySchemaGUID string          `json:"keySchemaGuid"`
+	KeyGuessed    bool            `json:"keyGuessed"`
 	KeyMessage    string          `json:"keyMessage"`
 	KeyRaw        *string         `json:"keyRaw"`
 
@@ -48,10 +49,13 @@ type line struct {
 	ValueSchemaID   int32           `json:"valueSchemaId"`
 	ValueSchemaHash string          `json:"valueSchemaHash"`
 	ValueSchemaGUID string          `json:"valueSchemaGuid"`
+	ValueGuessed    bool            `json:"valueGuessed"`
 	ValueMessage    string          `json:"valueMessage"`
 	ValueRaw        *string         `json:"valueRaw"`
 
 	Headers []header `json:"headers"`
+
+	fromKcat bool
 }
 
 type header struct {
@@ -68,6 +72,7 @@ type datum struct {
 	schemaID   int32
 	schemaHash string
 	schemaGUID string
+	guessed    bool
 	message    string
 	raw        *string
 }
@@ -130,8 +135,9 @@ func (r *Reader) Record(ctx context.Context, text []byte) (record client.Produce
 	if err != nil {
 		return record, err
 	}
-	if l.Offset != nil && l.KeyFormat == "" && l.ValueFormat == "" && (isReplaced(l.Key) || isReplaced(l.Value)) {
-		r.warnOnce("A line has U+FFFD, which tools such as rpk print in place of binary data. It is written as that character. barnabas consume -o json keeps all bytes.")
+	isForeign := l.fromKcat || (l.Offset != nil && l.KeyFormat == "" && l.ValueFormat == "")
+	if isForeign && isReplaced(text) {
+		r.warnOnce("A line has U+FFFD, which rpk and jq print in place of binary data. It is written as that character. barnabas consume -o json keeps all bytes.")
 	}
 	record.Partition = l.Partition
 	if l.Timestamp != nil {
@@ -144,8 +150,8 @@ func (r *Reader) Record(ctx context.Context, text []byte) (record client.Produce
 		}
 		record.Headers = append(record.Headers, parsed)
 	}
-	key := datum{shown: l.Key, format: l.KeyFormat, schemaID: l.KeySchemaID, schemaHash: l.KeySchemaHash, schemaGUID: l.KeySchemaGUID, message: l.KeyMessage, raw: l.KeyRaw}
-	value := datum{shown: l.Value, format: l.ValueFormat, schemaID: l.ValueSchemaID, schemaHash: l.ValueSchemaHash, schemaGUID: l.ValueSchemaGUID, message: l.ValueMessage, raw: l.ValueRaw}
+	key := datum{shown: l.Key, format: l.KeyFormat, schemaID: l.KeySchemaID, schemaHash: l.KeySchemaHash, schemaGUID: l.KeySchemaGUID, guessed: l.KeyGuessed, message: l.KeyMessage, raw: l.KeyRaw}
+	value := datum{shown: l.Value, format: l.ValueFormat, schemaID: l.ValueSchemaID, schemaHash: l.ValueSchemaHash, schemaGUID: l.ValueSchemaGUID, guessed: l.ValueGuessed, message: l.ValueMessage, raw: l.ValueRaw}
 	source := &client.Record{Topic: cmp.Or(l.Topic, r.Topic), Headers: record.Headers}
 	source.Key, err = r.encode(ctx, source, registryclient.Place{Key: true, Headers: record.Headers}, key)
 	if err != nil {
@@ -215,8 +221,8 @@ func (r *Reader) encode(ctx context.Context, source *client.Record, at registryc
 			copy(at.Headers, original.headers)
 			return original.data, nil
 		}
-		if loss := original.loss(); loss != "" {
-			r.warnOnce("A " + partName(at) + " is encoded anew. " + loss)
+		if loss := original.loss(); loss != "" && d.format == original.format {
+			r.warnOnce("A " + partName(at) + " is encoded again. " + loss)
 		}
 	}
 	switch {
@@ -226,7 +232,9 @@ func (r *Reader) encode(ctx context.Context, source *client.Record, at registryc
 	case d.hasCodec():
 		return d.shown, nil // the user wants no schema
 	}
-	return d.literal()
+	data, err := d.literal()
+	r.warnOfUndecoded(at, data)
+	return data, err
 }
 
 // undoRespelling returns what a line shows, with the numbers that a JSON tool has changed as they were stored.
@@ -235,8 +243,8 @@ func (r *Reader) undoRespelling(at registryclient.Place, shown []byte, original 
 	if err != nil {
 		return nil, false, err
 	}
-	if c.rounded {
-		r.warnOnce(fmt.Sprintf("A tool has rounded numbers in a %[1]s, and their stored digits are written. Remove %[1]sRaw from a line to write it as it is.", partName(at)))
+	if c.doubt != "" && r.isFirst("numbers") {
+		r.warn("A %[1]s has numbers that were changed as jq changes them, such as %[2]s. They are written as they were stored. If you meant the change, remove %[1]sRaw.", partName(at), c.doubt)
 	}
 	return c.restored, c.edited, nil
 }

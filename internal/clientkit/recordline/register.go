@@ -19,7 +19,11 @@ const maxReferenceDepth = 50
 // register returns the reference to a line's schema after copying it from Reader.Source, unless the subject has it.
 func (r *Reader) register(ctx context.Context, named namedSchema, sourceTopic, part string) (lookup.Ref, error) {
 	if named.ref.ID == 0 { // a GUID follows from the schema, but does not say what to register
-		return r.search(ctx, named)
+		ref, err := r.search(ctx, named)
+		if err != nil {
+			err = fmt.Errorf("%w; --schemas-from does not copy a schema that a record names by its GUID, so register it first", err)
+		}
+		return ref, err
 	}
 	schema, err := named.ref.Fetch(ctx, r.Source, sourceTopic+"-"+part)
 	if err != nil {
@@ -40,18 +44,63 @@ func (r *Reader) register(ctx context.Context, named namedSchema, sourceTopic, p
 	// The schema gets the subject that the producers' naming strategy gives it for the new topic.
 	recordName := schema.Name()
 	for _, rename := range [][2]string{{sourceTopic + "-" + part, named.subject}, {sourceTopic + "-" + recordName, r.Topic + "-" + recordName}, {recordName, recordName}} {
-		if i := slices.IndexFunc(places, func(p registryclient.Description) bool { return p.Subject == rename[0] }); i >= 0 {
+		if slices.ContainsFunc(places, func(p registryclient.Description) bool { return p.Subject == rename[0] }) {
 			description.Subject = rename[1]
-			description.Version = places[i].Version
+			err = r.copyVersions(ctx, rename[0], rename[1], r.hashes.of(schema.Schema))
 			break
 		}
+	}
+	if err != nil {
+		return named.ref, err
 	}
 	id, _, err := r.copySchema(ctx, description, 0)
 	return lookup.Ref{ID: id}, err
 }
 
-// copySchema registers a schema of Reader.Source under d.Subject, after those that it refers to. d.Version is its
-// version in the source.
+// copyVersions brings a subject that lacks the schema of a hash up to date with one of the source. Records come in any
+// order, but a subject must get its versions in theirs, or it refuses one or ends with an old one as its latest.
+// A subject that has only other schemas is left as it is.
+func (r *Reader) copyVersions(ctx context.Context, from, to, hash string) error {
+	id, err := r.searchSubject(ctx, to, hash)
+	if id != 0 || err != nil {
+		return err
+	}
+	versions, err := r.Source.Versions(ctx, from)
+	if err != nil {
+		return fmt.Errorf("--schemas-from: cannot read the subject %s: %w", from, err)
+	}
+	existing := r.versions[to]
+	var missing []registryclient.Description
+	continues := len(existing) == 0
+	for _, version := range slices.Backward(versions[max(len(versions)-maxSearched, 0):]) {
+		d, err := r.Source.Describe(ctx, from, version)
+		var schema *registryclient.Schema
+		if err == nil {
+			schema, err = r.Source.Parse(ctx, d.Definition)
+		}
+		if err != nil {
+			return fmt.Errorf("--schemas-from: cannot read the subject %s: %w", from, err)
+		}
+		if existing[r.hashes.of(schema.Schema)] != 0 {
+			continues = true
+			break
+		}
+		d.Subject = to
+		missing = append(missing, d)
+	}
+	if !continues {
+		return nil
+	}
+	delete(r.versions, to)
+	for _, d := range slices.Backward(missing) {
+		if _, _, err := r.copySchema(ctx, d, 0); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// copySchema registers a schema of Reader.Source under d.Subject, after those that it refers to.
 func (r *Reader) copySchema(ctx context.Context, d registryclient.Description, depth int) (id, version int32, err error) {
 	if depth > maxReferenceDepth {
 		return 0, 0, fmt.Errorf("--schemas-from: references are nested more than %d deep", maxReferenceDepth)
@@ -88,21 +137,14 @@ func (r *Reader) addVersion(ctx context.Context, d registryclient.Description) (
 		version, err = r.Registry.VersionOf(ctx, id, d.Subject)
 	}
 	if refusal, refused := errors.AsType[*registryclient.Error](err); refused && refusal.Status == http.StatusConflict {
-		return 0, 0, fmt.Errorf("the subject %s refuses the line's schema; register the versions in their order, or change the level with barnabas schema compatibility: %w", d.Subject, err)
+		return 0, 0, fmt.Errorf("the subject %s refuses a schema of the source; barnabas schema compatibility %[1]s --set NONE admits it: %w", d.Subject, err)
 	} else if err != nil {
 		return 0, 0, fmt.Errorf("cannot register the line's schema as %s: %w", d.Subject, err)
 	}
-	// The versions of a new subject are expected, as long as they come in the source's order.
-	previous, own := r.registered[d.Subject]
-	if latest.ID != 0 && id != latest.ID && (!own || d.Version <= previous) {
-		r.warn("The latest version of %s is now %d, a schema of the copied records. It was %d. Producers that use the latest version get the new one.",
-			d.Subject, version, latest.Version)
-	}
-	if r.registered == nil {
-		r.registered = map[string]int32{}
-	}
-	if own || latest.ID == 0 {
-		r.registered[d.Subject] = max(previous, d.Version)
+	if latest.ID == 0 {
+		r.isFirst("subject " + d.Subject) // no producer uses a subject that the Reader has created
+	} else if id != latest.ID && r.isFirst("subject "+d.Subject) {
+		r.warn("The latest version of %s was %d. It is now a schema of the source, which may be an older one, and producers that use the latest version get it.", d.Subject, latest.Version)
 	}
 	if len(d.RuleSet) > 0 && !strings.EqualFold(string(d.RuleSet), "null") {
 		r.warnOnce("The rules of the source's schemas are not copied.")

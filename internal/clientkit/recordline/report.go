@@ -14,7 +14,7 @@ func (r *Reader) warn(format string, args ...any) {
 	}
 }
 
-// isFirst reports whether it is called with a name for the first time. The names are constants.
+// isFirst reports whether it is called with a name for the first time. The names are constants, or those of registered subjects.
 func (r *Reader) isFirst(name string) bool {
 	if r.warned == nil {
 		r.warned = map[string]bool{}

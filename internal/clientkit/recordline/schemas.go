@@ -63,8 +63,6 @@ type Reader struct {
 	found    bounded.Map[namedSchema, foundSchema]
 	versions map[string]map[string]int32
 	searched int
-	// registered has the subjects that the Reader has created, with the greatest of the source's versions in each.
-	registered map[string]int32
 
 	// first is the encoding of the first value that has one. mixed is set if a later one differs, and plain if a value
 	// has none.
@@ -125,7 +123,11 @@ func (r *Reader) codec(ctx context.Context, sourceTopic string, at registryclien
 	default:
 		required = d.format != "" || key.message != ""
 	}
-	return r.subjectCodec(ctx, key, required)
+	codec, err := r.subjectCodec(ctx, key, required)
+	if err != nil && d.format == "protobuf" && !d.hasRef() && choice.Schema == Auto {
+		err = fmt.Errorf("%w; %w", err, errNoDefinitions)
+	}
+	return codec, err
 }
 
 // namedCodec returns the codec of the schema that a line names.

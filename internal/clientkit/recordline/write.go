@@ -110,6 +110,9 @@ func (w *Writer) appendSchema(dst []byte, name string, c *recordtext.Codec) []by
 		dst = append(appendName(dst, name, "SchemaGuid"), '"')
 		dst = append(hex.AppendEncode(dst, c.Ref.GUID[:]), '"')
 	}
+	if c.Guessed {
+		dst = append(appendName(dst, name, "Guessed"), "true"...)
+	}
 	if c.Message != "" {
 		dst = appendQuoted(appendName(dst, name, "Message"), c.Message)
 	}

@@ -23,7 +23,9 @@ type Codec struct {
 	Message string
 
 	// These belong to the data that is being decoded.
-	RefInHeader   bool
+	RefInHeader bool
+	// Guessed is true if the data may as well be an integer that only begins like a schema id.
+	Guessed       bool
 	payload       []byte
 	unknownFields bool
 	typed         []int // the positions of the text's strings that stand for other types

@@ -169,6 +169,7 @@ func (d *Decoder) withSchema(ctx context.Context, p *Part, r *client.Record, dat
 	c := registryCodec(match.Schema, match.Ref)
 	c.payload = match.Payload
 	c.RefInHeader = match.InHeader
+	c.Guessed = match.Doubtful
 	if c.Protobuf != nil {
 		c.Message, c.payload, err = c.Protobuf.SplitPayload(match.Payload)
 		if err != nil {

@@ -22,6 +22,7 @@ type parser struct {
 	reader *recordline.Reader
 	// input is text, json or raw, or empty until the first line has decided.
 	input          string
+	detected       bool   // whether the first line has decided
 	key, separator []byte // nil if not given
 	headers        []client.Header
 	tombstones     bool
@@ -92,6 +93,9 @@ func (p *parser) parse(ctx context.Context, line []byte) (record client.Producer
 			return record, err
 		}
 	}
+	if p.detected && p.input == "text" && bytes.HasPrefix(line, []byte(`{"topic":`)) && recordline.IsWritten(line) {
+		return record, doubt{errors.New("it is a whole record, but the first line was text and has been sent as a value; -i json reads records, and -i text stores each line as a value")}
+	}
 	isTombstone := len(line) == 0 && p.tombstones && p.separator == nil && p.input != "json"
 	switch {
 	case blank && !isTombstone:
@@ -129,6 +133,7 @@ type doubt struct{ error }
 
 // detectInput sets the format that the first line has.
 func (p *parser) detectInput(line []byte) error {
+	p.detected = true
 	switch trimmed := string(bytes.TrimSpace(line)); {
 	case recordline.IsWritten(line):
 		p.input = "json"

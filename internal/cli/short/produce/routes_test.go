@@ -38,20 +38,27 @@ func TestSchemasAreRegisteredOnRequestWithAWarningIfTheLatestChanges(t *testing.
 		warns                 bool
 	}{
 		{name: "in their order", input: lines[1] + lines[0]},
-		{name: "the older one last", input: lines[0] + lines[1], warns: true},
-		{name: "in a subject that exists", existing: shortOrderSchema, input: lines[1] + lines[0], warns: true},
+		{name: "the older one last", input: lines[0] + lines[1]},
+		{name: "after the first version", existing: orderSchema, input: lines[0] + lines[1], warns: true},
+		{name: "after the second version", existing: shortOrderSchema, input: lines[1] + lines[0], warns: true},
 	} {
 		c := start(t)
 		c.register("other", schemas.Avro, `"double"`)
 		if test.existing != "" {
 			c.register("copy-value", schemas.Avro, test.existing)
 		}
-		if _, stderr, exit := c.run(produce.Command(), test.input, "copy"); exit != 1 || !strings.Contains(stderr, "--schemas-from") {
+		if _, stderr, exit := c.run(produce.Command(), test.input, "t"); exit != 1 || !strings.Contains(stderr, "--schemas-from") {
 			t.Errorf("%s: without the option, exit %d: %s", test.name, exit, stderr)
 		}
 		_, stderr, exit := c.run(produce.Command(), test.input, "copy", "--schemas-from", source.registry)
-		if exit != 0 || strings.Contains(stderr, "The latest version of copy-value is now 2") != test.warns {
+		if exit != 0 || strings.Contains(stderr, "The latest version of copy-value was 1") != test.warns {
 			t.Errorf("%s: exit %d: %s", test.name, exit, stderr)
+		}
+		if test.existing != shortOrderSchema {
+			c.succeed(produce.Command(), `{"id":2}`, "copy")
+			if got := c.succeed(consume.Command(), "", "copy", "--last", "1"); got != `{"id":2}`+"\n" {
+				t.Errorf("%s: the latest version gives %s", test.name, got)
+			}
 		}
 		if got := c.succeed(consume.Command(), "", "copy"); !strings.Contains(got, `{"id":9007199254740993}`) || !strings.Contains(got, `{"id":1,"note":"a"}`) {
 			t.Errorf("%s: the copy has %s", test.name, got)
@@ -98,5 +105,35 @@ func TestTheSummarySaysThatOnlySomeValuesHaveASchema(t *testing.T) {
 	c.register("t-value", schemas.Avro, `"int"`)
 	if got := c.succeed(produce.Command(), `{"value":1}`+"\n"+`{"value":"a","valueFormat":"text"}`, "t", "-i", "json"); got != "Stored 2 records in t, some with a schema and some without.\n" {
 		t.Errorf("got %s", got)
+	}
+}
+
+func TestAnIntegerThatBeginsLikeASchemaIDKeepsItsBytesOrStopsTheCopy(t *testing.T) {
+	source := start(t)
+	source.register("other", schemas.Avro, `"long"`)
+	source.succeed(produce.Command(), `{"key":25480053,"keyFormat":"integer","value":"v"}`, "t")
+	lines := source.succeed(consume.Command(), "", "t", "-o", "json")
+	source.expectLast(lines, "", "000000000184cb75|v|\n", "--key-format", "hex")
+	c := start(t)
+	c.register("first", schemas.Avro, `"double"`)
+	c.register("second", schemas.Avro, `"long"`)
+	for _, args := range [][]string{{"t"}, {"t", "--schemas-from", source.registry}} {
+		if stdout, stderr, exit := c.run(produce.Command(), lines, args...); exit != 1 || !strings.Contains(stderr, "--key-format") {
+			t.Errorf("%s: exit %d: %s%s", lines, exit, stdout, stderr)
+		}
+	}
+}
+
+func TestAnIDThatIsNotTranslatedGetsAWarning(t *testing.T) {
+	c := start(t)
+	if _, stderr, exit := c.run(produce.Command(), `{"value":"000000000114","valueFormat":"hex"}`, "t", "--schemas-from", c.registry); exit != 0 || !strings.Contains(stderr, "not decoded") {
+		t.Errorf("exit %d: %s", exit, stderr)
+	}
+}
+
+func TestRecordsAfterALineOfTextDoNotBecomeValues(t *testing.T) {
+	const line = `{"topic":"t","value":"v","valueFormat":"text"}` + "\n"
+	if stdout, stderr, exit := start(t).run(produce.Command(), "# export\n"+line+line, "t"); exit != 1 || !strings.HasPrefix(stdout, "Stored 1 record") || !strings.Contains(stderr, "line 2") {
+		t.Errorf("exit %d: %s%s", exit, stdout, stderr)
 	}
 }

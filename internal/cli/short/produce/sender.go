@@ -55,6 +55,8 @@ func (s *sender) sendAll(text *textfile.Lines) error {
 			return fmt.Errorf("stopped before line %d, because too many have failed", number)
 		case isInvalid && s.parser.input == "":
 			return tool.WithHint(fmt.Errorf("stopped at line %d: %s", number, invalid.Reason), "-i raw stores any file as one value.")
+		case isInvalid && s.parser.input == "json":
+			s.failures.add(number, invalid.Reason+". If kcat has printed binary data, no conversion restores it; use barnabas consume -o json")
 		case isInvalid:
 			s.failures.add(number, invalid.Reason)
 		default:
