@@ -72,8 +72,9 @@ func (in *Input) laterRows() (first *Input, wait bool) {
 		if !tb.decoded || !in.follows(tb.Input) || tb.headTime-in.headTime > in.task.config.Lookups.ToleranceMs || tb.records[0].Offset >= tb.listedEnd {
 			continue
 		}
-		buffered := tb.keys.mayHave(tb.records, key)
-		if (!buffered && tb.hasFetchedFor(in)) || tb.hasRow(key) || tb.deletesVisibly(in) {
+		complete := tb.indexRowsFor(in)
+		buffered := tb.keys.mayHave(key, tb.NextOffset())
+		if (!buffered && complete) || tb.hasRow(key) || tb.deletesVisibly(in) {
 			continue
 		}
 		if !buffered && !tb.full && !tb.caughtUp {
@@ -93,12 +94,15 @@ func (in *Input) laterRows() (first *Input, wait bool) {
 	return nil, false
 }
 
-// hasFetchedFor reports whether all rows within the tolerance of a stream's first record are known to be buffered.
-func (tb table) hasFetchedFor(stream *Input) bool {
-	first := tb.records[0].Timestamp.UnixMilli()
-	last := tb.records[len(tb.records)-1].Timestamp.UnixMilli()
+// indexRowsFor indexes the keys of the rows within the tolerance of a stream's first record, and reports whether those
+// are all buffered.
+func (tb table) indexRowsFor(stream *Input) (complete bool) {
 	// The event times of the other rows are not known yet. They are their timestamps if that holds for the first.
-	return tb.position >= tb.listedEnd || (first == tb.headTime && last-stream.headTime > tb.task.config.Lookups.ToleranceMs)
+	untilMs := int64(math.MaxInt64)
+	if tb.records[0].Timestamp.UnixMilli() == tb.headTime {
+		untilMs = stream.headTime + min(tb.task.config.Lookups.ToleranceMs, math.MaxInt64-stream.headTime)
+	}
+	return tb.keys.extend(tb.records, untilMs) || tb.position >= tb.listedEnd
 }
 
 // deletesVisibly reports whether the first row is a deletion that a lookup by the first record of a stream would not
