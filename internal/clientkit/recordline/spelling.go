@@ -31,7 +31,7 @@ func keptNumberEnd(text string, i int) int {
 	switch {
 	case number == "", number == "-0":
 		return -1
-	case !whole && (strings.ContainsAny(digits, "eE") || strings.HasSuffix(digits, "0") || strings.HasPrefix(digits, "0.0000")):
+	case !whole && (strings.IndexByte(digits, 'e') >= 0 || strings.IndexByte(digits, 'E') >= 0 || strings.HasSuffix(digits, "0") || strings.HasPrefix(digits, "0.0000")):
 		return -1
 	case len(digits) > safeDigits && !isShortestDouble(number):
 		return -1
@@ -54,6 +54,11 @@ func (w *Writer) survivesTools(shown []byte, isKey bool) bool {
 		return false
 	}
 	return w.verbatim.End(view(shown), 0, toolRules) == len(shown)
+}
+
+// isKeptContainer reports whether data is a JSON object or array in ASCII that a line has as it is, without stored bytes.
+func (w *Writer) isKeptContainer(data []byte, isKey bool) bool {
+	return jsonscan.StartsContainer(data) && w.survivesTools(data, isKey) && asciiPrefix(data) == len(data)
 }
 
 // replaceLoneSurrogates changes each escape of half a character in valid JSON to that of U+FFFD. jq stops at a lone

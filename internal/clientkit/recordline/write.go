@@ -56,6 +56,9 @@ func (w *Writer) appendDatum(dst []byte, at registryclient.Place, d recordtext.D
 	name := partName(at)
 	dst = appendName(dst, name, "")
 	start := len(dst)
+	if d.Format == "text" && w.isKeptContainer(data, at.Key) { // most JSON, which so needs only one scan
+		return append(appendName(append(dst, data...), name, "Format"), `"json"`...)
+	}
 	dst, format := appendShown(dst, d)
 	if data == nil {
 		return dst
