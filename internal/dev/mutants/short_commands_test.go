@@ -87,8 +87,8 @@ var shortCommandFaults = []fault{
 	{
 		name:    "topics_emptied_although_one_is_compacted",
 		file:    shortDir + "/topic/empty.go",
-		is:      `case mayHave(&policy, "compact") &&`,
-		becomes: `case !PLANTED && mayHave(&policy, "compact") &&`,
+		is:      `case !mayHave(&policy, "compact") ||`,
+		becomes: `case PLANTED || !mayHave(&policy, "compact") ||`,
 		test:    "TestTopicsAreEmptiedOnlyWhenAllCanBeAndTheUserAgrees",
 		testDir: scenariosDir,
 	},

@@ -70,7 +70,8 @@ func TestTopicsAreDeletedOnlyWhenAllExistAndTheUserAgrees(t *testing.T) {
 func TestTopicsAreEmptiedOnlyWhenAllCanBeAndTheUserAgrees(t *testing.T) {
 	s := start(t, testnode.AutoCreateTopics()) // no command may create a missing topic
 	s.stage.Act("topic m1 3 4", "topic m2 2", "topic m3 0", "commit m-group m1 1")
-	s.expect(0, "topic create m-table -c cleanup.policy=compact")
+	s.expect(0, "topic create m-table _m-state -c cleanup.policy=compact")
+	s.expect(short.ExitConflict, "topic empty _m-state --yes", "the state of a service")
 	s.expect(short.ExitNotConfirmed, "topic empty m1", "delete all records of 1 topic on "+s.address, "m1 (2 partitions, up to 7 records)")
 	s.expect(short.ExitNotFound, "topic empty m1 m-absent --yes")
 	s.expect(short.ExitFailed, "topic empty m1 __consumer_offsets --yes", "coordinators")

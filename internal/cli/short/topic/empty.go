@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -85,7 +86,10 @@ func checkEmptiable(ctx context.Context, admin *tool.Admin, topics []kmsg.Metada
 		switch {
 		case t.IsInternal:
 			refusals = append(refusals, adminops.CheckDeletable(t))
-		case mayHave(&policy, "compact") && !mayHave(&policy, "delete"):
+		case !mayHave(&policy, "compact") || mayHave(&policy, "delete"):
+		case strings.HasPrefix(*t.Topic, "_"): // such as _schemas, which must not get the advice below
+			refusals = append(refusals, short.WithExit(short.ExitConflict, fmt.Errorf("%s is compacted, and may hold the state of a service", *t.Topic)))
+		default:
 			err := fmt.Errorf("%s has cleanup.policy=compact, so Kafka refuses to delete its records", *t.Topic)
 			refusals = append(refusals, tool.WithHint(short.WithExit(short.ExitConflict, err),
 				"Run barnabas topic alter %s --set cleanup.policy=compact,delete, empty it, and set cleanup.policy=compact again. "+
