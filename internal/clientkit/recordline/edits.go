@@ -21,6 +21,10 @@ type comparison struct {
 	decoder *json.Decoder // of shown
 	// numbers has the distinct numbers of the original, by their doubles.
 	numbers map[float64][]json.Number
+	// missing counts the original's numbers of each double that have not been seen in their places, and guessed has the
+	// rounded numbers that stand for several and were restored by their places.
+	missing map[float64]int
+	guessed []json.Number
 
 	// restored is shown up to the offset copied, with the original's numbers in place of the respelled ones.
 	restored []byte
@@ -42,7 +46,7 @@ func compare(shown, original []byte) (*comparison, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &comparison{shown: shown, decoder: numberDecoder(shown), numbers: map[float64][]json.Number{}}
+	c := &comparison{shown: shown, decoder: numberDecoder(shown), numbers: map[float64][]json.Number{}, missing: map[float64]int{}}
 	c.collectNumbers(before)
 	var compact bytes.Buffer
 	c.exactTool = json.Compact(&compact, shown) == nil && compact.Len() < len(shown)
@@ -52,6 +56,11 @@ func compare(shown, original []byte) (*comparison, error) {
 	}
 	if err != nil {
 		return nil, err
+	}
+	for _, number := range c.guessed {
+		if c.missing[double(number)] > 0 { // it may have taken the place of another
+			return nil, c.ambiguity(number)
+		}
 	}
 	c.restored = append(c.restored, shown[c.copied:]...)
 	after, err := decodeTree(c.restored)
@@ -82,6 +91,7 @@ func (c *comparison) collectNumbers(tree any) {
 			c.collectNumbers(element)
 		}
 	case json.Number:
+		c.missing[double(v)]++
 		// Two are enough to know that a double stands for several.
 		known := c.numbers[double(v)]
 		if len(known) == 0 || (len(known) == 1 && !isSameNumber(known[0], v)) {
@@ -161,22 +171,27 @@ func (c *comparison) restoreNumber(number json.Number, before any) error {
 		return nil
 	}
 	original, inPlace := before.(json.Number)
-	if !inPlace || double(original) != double(number) {
+	if inPlace && double(original) == double(number) {
+		c.missing[double(number)]--
+	} else {
 		candidates := c.numbers[double(number)]
 		switch {
 		case len(candidates) == 0 || !isPrintedDouble(number):
 			return nil
 		case len(candidates) > 1:
-			return fmt.Errorf("%.40s may be %.40s or %.40s after rounding; edit the line with a tool that keeps all digits, such as jq 1.7 or Python",
-				number, candidates[0], candidates[1])
+			return c.ambiguity(number)
 		case isSameNumber(candidates[0], number):
 			return nil
 		}
 		original = candidates[0]
 	}
 	rounded := !isSameNumber(original, number)
-	if rounded && !isPrintedDouble(number) {
+	gainedFraction := isInteger(original) && strings.HasSuffix(string(number), ".0") // no tool does that
+	if gainedFraction || (rounded && !isPrintedDouble(number)) {
 		return nil
+	}
+	if rounded && len(c.numbers[double(number)]) > 1 {
+		c.guessed = append(c.guessed, number)
 	}
 	if c.doubt == "" && (rounded || isInteger(number) != isInteger(original)) {
 		c.doubt = fmt.Sprintf("%.40s to %.40s", original, number)
@@ -188,6 +203,12 @@ func (c *comparison) restoreNumber(number json.Number, before any) error {
 }
 
 func isInteger(number json.Number) bool { return !strings.ContainsAny(string(number), ".eE") }
+
+func (c *comparison) ambiguity(number json.Number) error {
+	candidates := c.numbers[double(number)]
+	return fmt.Errorf("%.40s may be %.40s or %.40s after rounding; edit the line with a tool that keeps all digits, such as jq 1.7 or Python",
+		number, candidates[0], candidates[1])
+}
 
 // double returns the nearest double that is finite, as jq does.
 func double(number json.Number) float64 {

@@ -48,6 +48,8 @@ func TestAnEditWinsAndAToolsSpellingDoesNot(t *testing.T) {
 		{stored: `{"id":` + big + `}`, shown: `{"moved":[` + rounded + `]}`, want: `{"moved":[` + big + `]}`, warning: "as jq changes"},
 		{stored: `{"a":[` + big + `,12345678901234567892],"s":1}`, shown: `{"a":[` + rounded + `,` + rounded + `],"s":2}`, want: `{"a":[` + big + `,12345678901234567892],"s":2}`, warning: "as jq changes"},
 		{stored: `[[` + big + `,"b"],[12345678901234567892,"a"]]`, shown: `[[` + rounded + `,"a"],[` + rounded + `,"b"]]`, want: "error"},
+		{stored: `{"id":` + big + `,"child":{"id":12345678901234567892}}`, shown: `{"id":` + rounded + `}`, want: "error"},
+		{stored: `{"p":10,"q":1.50}`, shown: `{"p":10.0,"q":1.50}`, want: `{"p":10.0,"q":1.50}`},
 		{stored: `{"p":10.0,"q":1.50}`, shown: `{"p": 10, "q": 1.5}`, want: `{"p": 10, "q": 1.50}`},
 		{stored: `{"n":9007199254740993}`, shown: `{"n": 9007199254740992}`, want: `{"n": 9007199254740992}`},
 		{stored: `[` + big + `,12345678901234567892]`, shown: `[` + rounded + `]`, want: "error"},

@@ -16,7 +16,7 @@ const maxSearched = 2000
 
 // errGuessed is the error for data whose id would have to be replaced, although it may be no id.
 var errGuessed = errors.New("its 8 bytes may be an integer or have a schema, and that schema has another id here or none; " +
-	"tell consume which with --key-format or --value-format, integer or registry")
+	"read the topic again with --key-format integer or --key-format registry, or with --value-format for a value")
 
 // namedSchema is a schema as the lines of a key or value name it.
 type namedSchema struct {
@@ -67,7 +67,7 @@ func (r *Reader) localRef(ctx context.Context, sourceTopic string, at registrycl
 		return ref, SchemaError{found.err}
 	}
 	if at.Key && found.ref != ref {
-		r.warnOnce("The schema of the keys has another id here, so their bytes change. Add -p auto to put them in the partitions that producers will choose.")
+		r.warnOnce("The schema of the keys has another id here, so their bytes change. Only with -p auto do they go to the partitions that producers will choose.")
 	}
 	return found.ref, nil
 }
@@ -137,6 +137,6 @@ func (r *Reader) warnOfUndecoded(at registryclient.Place, data []byte) {
 		return
 	}
 	if claim, found := lookup.Peek(at, data); found && !claim.Doubtful {
-		r.warnOnce("Some records begin like a schema id, but consume has not decoded them. They keep that id, which may name another schema here. Give consume the source's registry.")
+		r.warnOnce("Some records begin like a schema id, but their lines are not decoded. They keep that id, which may name another schema here. Read them with consume and the source's registry.")
 	}
 }

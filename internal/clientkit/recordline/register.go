@@ -16,6 +16,15 @@ import (
 // maxReferenceDepth bounds how deeply the schemas that are registered refer to others.
 const maxReferenceDepth = 50
 
+// versionOrder says whether a schema follows those that the Reader has registered in its subject before.
+type versionOrder bool
+
+const (
+	inOrder versionOrder = true
+	// outOfOrder is a schema that its subject lacks although it is up to date: an older or a deleted version.
+	outOfOrder versionOrder = false
+)
+
 // register returns the reference to a line's schema after copying it from Reader.Source, unless the subject has it.
 func (r *Reader) register(ctx context.Context, named namedSchema, sourceTopic, part string) (lookup.Ref, error) {
 	if named.ref.ID == 0 { // a GUID follows from the schema, but does not say what to register
@@ -35,7 +44,7 @@ func (r *Reader) register(ctx context.Context, named namedSchema, sourceTopic, p
 	description, err := r.Source.DescribeID(ctx, named.ref.ID)
 	var places []registryclient.Description
 	if err == nil {
-		err = r.Source.Get(ctx, "/schemas/ids/"+strconv.Itoa(int(named.ref.ID))+"/versions", &places)
+		err = r.Source.Get(ctx, "/schemas/ids/"+strconv.Itoa(int(named.ref.ID))+"/versions?deleted=true", &places)
 	}
 	if err != nil {
 		return named.ref, fmt.Errorf("--schemas-from: cannot read schema %d: %w", named.ref.ID, err)
@@ -53,7 +62,7 @@ func (r *Reader) register(ctx context.Context, named namedSchema, sourceTopic, p
 	if err != nil {
 		return named.ref, err
 	}
-	id, _, err := r.copySchema(ctx, description, 0)
+	id, _, err := r.copySchema(ctx, description, outOfOrder, 0)
 	return lookup.Ref{ID: id}, err
 }
 
@@ -66,7 +75,7 @@ func (r *Reader) copyVersions(ctx context.Context, from, to, hash string) error 
 		return err
 	}
 	versions, err := r.Source.Versions(ctx, from)
-	if err != nil {
+	if err != nil && !registryclient.IsSubjectNotFound(err) {
 		return fmt.Errorf("--schemas-from: cannot read the subject %s: %w", from, err)
 	}
 	existing := r.versions[to]
@@ -93,7 +102,7 @@ func (r *Reader) copyVersions(ctx context.Context, from, to, hash string) error 
 	}
 	delete(r.versions, to)
 	for _, d := range slices.Backward(missing) {
-		if _, _, err := r.copySchema(ctx, d, 0); err != nil {
+		if _, _, err := r.copySchema(ctx, d, inOrder, 0); err != nil {
 			return err
 		}
 	}
@@ -101,7 +110,7 @@ func (r *Reader) copyVersions(ctx context.Context, from, to, hash string) error 
 }
 
 // copySchema registers a schema of Reader.Source under d.Subject, after those that it refers to.
-func (r *Reader) copySchema(ctx context.Context, d registryclient.Description, depth int) (id, version int32, err error) {
+func (r *Reader) copySchema(ctx context.Context, d registryclient.Description, place versionOrder, depth int) (id, version int32, err error) {
 	if depth > maxReferenceDepth {
 		return 0, 0, fmt.Errorf("--schemas-from: references are nested more than %d deep", maxReferenceDepth)
 	}
@@ -110,7 +119,7 @@ func (r *Reader) copySchema(ctx context.Context, d registryclient.Description, d
 		if err != nil {
 			return 0, 0, fmt.Errorf("--schemas-from: cannot read the subject %s: %w", reference.Subject, err)
 		}
-		_, d.References[i].Version, err = r.copySchema(ctx, referred, depth+1)
+		_, d.References[i].Version, err = r.copySchema(ctx, referred, inOrder, depth+1)
 		if err != nil {
 			return 0, 0, err
 		}
@@ -122,12 +131,12 @@ func (r *Reader) copySchema(ctx context.Context, d registryclient.Description, d
 	if refusal, refused := errors.AsType[*registryclient.Error](err); !refused || refusal.Status != http.StatusNotFound {
 		return 0, 0, fmt.Errorf("cannot read the subject %s: %w", d.Subject, err)
 	}
-	return r.addVersion(ctx, d)
+	return r.addVersion(ctx, d, place)
 }
 
 // addVersion registers a schema that its subject lacks, and warns if producers of the subject's latest version will
 // get another one than before.
-func (r *Reader) addVersion(ctx context.Context, d registryclient.Description) (id, version int32, err error) {
+func (r *Reader) addVersion(ctx context.Context, d registryclient.Description, place versionOrder) (id, version int32, err error) {
 	latest, err := r.Registry.Describe(ctx, d.Subject, registryclient.Latest)
 	if err != nil && !registryclient.IsSubjectNotFound(err) {
 		return 0, 0, fmt.Errorf("cannot read the subject %s: %w", d.Subject, err)
@@ -137,14 +146,20 @@ func (r *Reader) addVersion(ctx context.Context, d registryclient.Description) (
 		version, err = r.Registry.VersionOf(ctx, id, d.Subject)
 	}
 	if refusal, refused := errors.AsType[*registryclient.Error](err); refused && refusal.Status == http.StatusConflict {
-		return 0, 0, fmt.Errorf("the subject %s refuses a schema of the source; barnabas schema compatibility %[1]s --set NONE admits it: %w", d.Subject, err)
+		return 0, 0, fmt.Errorf("the target's subject %s refuses a version that the source has. Lower its level there with barnabas schema compatibility, "+
+			"repeat the copy, and set the level back. %w", d.Subject, err)
 	} else if err != nil {
 		return 0, 0, fmt.Errorf("cannot register the line's schema as %s: %w", d.Subject, err)
 	}
-	if latest.ID == 0 {
-		r.isFirst("subject " + d.Subject) // no producer uses a subject that the Reader has created
-	} else if id != latest.ID && r.isFirst("subject "+d.Subject) {
-		r.warn("The latest version of %s was %d. It is now a schema of the source, which may be an older one, and producers that use the latest version get it.", d.Subject, latest.Version)
+	// No producer uses a subject that the Reader has created, so only its final latest version matters.
+	isFirstChange := r.isFirst("subject " + d.Subject)
+	switch {
+	case latest.ID == 0, id == latest.ID:
+	case place == outOfOrder:
+		r.warn("The latest version of %s is now %d, which is not the source's latest. If producers must not get it, delete it from the target with "+
+			"barnabas schema delete %[1]s --version %[2]d; the records stay readable.", d.Subject, version)
+	case isFirstChange:
+		r.warn("The latest version of %s was %d. It is now one of the source's, and producers that use the latest version get it.", d.Subject, latest.Version)
 	}
 	if len(d.RuleSet) > 0 && !strings.EqualFold(string(d.RuleSet), "null") {
 		r.warnOnce("The rules of the source's schemas are not copied.")

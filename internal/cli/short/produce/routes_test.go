@@ -1,6 +1,7 @@
 package produce_test
 
 import (
+	"net/http"
 	"strings"
 	"testing"
 
@@ -51,7 +52,7 @@ func TestSchemasAreRegisteredOnRequestWithAWarningIfTheLatestChanges(t *testing.
 			t.Errorf("%s: without the option, exit %d: %s", test.name, exit, stderr)
 		}
 		_, stderr, exit := c.run(produce.Command(), test.input, "copy", "--schemas-from", source.registry)
-		if exit != 0 || strings.Contains(stderr, "The latest version of copy-value was 1") != test.warns {
+		if exit != 0 || strings.Contains(stderr, "The latest version of copy-value ") != test.warns {
 			t.Errorf("%s: exit %d: %s", test.name, exit, stderr)
 		}
 		if test.existing != shortOrderSchema {
@@ -62,6 +63,18 @@ func TestSchemasAreRegisteredOnRequestWithAWarningIfTheLatestChanges(t *testing.
 		}
 		if got := c.succeed(consume.Command(), "", "copy"); !strings.Contains(got, `{"id":9007199254740993}`) || !strings.Contains(got, `{"id":1,"note":"a"}`) {
 			t.Errorf("%s: the copy has %s", test.name, got)
+		}
+	}
+}
+
+func TestADeletedVersionDoesNotBecomeTheLatestInSilence(t *testing.T) {
+	source, lines := twoVersions(t)
+	request := must(http.NewRequestWithContext(t.Context(), http.MethodDelete, source.registry+"/subjects/t-value/versions/2", nil))
+	check(must(http.DefaultClient.Do(request)).Body.Close())
+	for _, input := range []string{lines[0] + lines[1], lines[1] + lines[0]} {
+		_, stderr, exit := start(t).run(produce.Command(), input, "t", "--schemas-from", source.registry)
+		if exit != 0 || !strings.Contains(stderr, "barnabas schema delete t-value --version 2") {
+			t.Errorf("exit %d: %s", exit, stderr)
 		}
 	}
 }
