@@ -131,9 +131,9 @@ func TestLiveLookupBehindARepartitionFindsEachAcknowledgedRow(t *testing.T) {
 }
 
 // liveLines sends each record when the one before is committed. If complete is true, it then waits for all results.
-func (run trial) liveLines(t *testing.T, name, program string, complete bool) map[string]int {
+func (run trial) liveLines(t *testing.T, name, program, liveRow string, complete bool) map[string]int {
 	r := newLiveRun(t, instance{program: program, Scenario: name, Filters: run.filters, Properties: client.Properties{"commit.interval.ms": "10",
-		"linger.ms": "0", "topic.message.timestamp.after.max.ms": noLimit}}, scenarios[name].partitionCount())
+		"linger.ms": "0", "lookup.live.row": liveRow, "topic.message.timestamp.after.max.ms": noLimit}}, scenarios[name].partitionCount())
 	r.start()
 	for _, record := range run.input {
 		r.send(record.ProducerRecord)
@@ -177,10 +177,15 @@ func TestLiveInputLosesNoResultOfARelease(t *testing.T) {
 			t.Run(fmt.Sprintf("%s,%s", name, fault), func(t *testing.T) {
 				t.Parallel()
 				run := scenarios[name].newTrial(t, rand.New(rand.NewPCG(*firstSeed, 0)), fault, true)
-				released := run.liveLines(t, name, *earlier, false)
+				// With a slow clock, the row of a record's time is an older one than the releases give.
+				liveRow := "timestamp"
+				if fault == behind {
+					liveRow = "latest"
+				}
+				released := run.liveLines(t, name, *earlier, liveRow, false)
 				t.Logf("the release lacks %d of %d correct results", len(difference(run.want, released)), len(run.want))
 				// These include all that the release has given correctly.
-				expectLines(t, run.liveLines(t, name, os.Args[0], true), run.want)
+				expectLines(t, run.liveLines(t, name, os.Args[0], liveRow, true), run.want)
 			})
 		}
 	}
