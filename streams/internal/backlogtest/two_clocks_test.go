@@ -131,7 +131,8 @@ func TestSchedulerJoinsEachOrderWithThePriceOfItsTimeAcrossRestartsWithTwoClocks
 // The first table's cache must not hold a row back from the store that is looked up.
 func TestSchedulerFindsTheRowsOfATableThatIsMadeFromAnother(t *testing.T) {
 	const orders = 40
-	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seeds, 50); seed++ {
+	// With the seeds 651 and 1477, a record of another task is overdue under max.task.idle.ms.
+	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seeds, 1500); seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			b := new(streams.Builder)
 			emitPairs(streams.Lookup(hooks{}.from(b, "left"), priceTables[int(seed)%len(priceTables)](b), streams.Inner))

@@ -38,6 +38,10 @@ func (in *Input) waitsForTables() bool {
 		if len(tb.records) == 0 && tb.fetched < tb.listedEnd {
 			return true
 		}
+		// Only an overdue record was released before the rows that are passed were written.
+		if tb.passed() && tb.records[0].Offset < tb.listedEnd && !in.hasBefore(in.delay.overdue) {
+			return true
+		}
 	}
 	return in.records[0].Offset >= in.tablesListed
 }

@@ -141,9 +141,7 @@ func (t *Thread) adopt(task *Task) {
 	delayed := t.config.MaxTaskIdle > 0 && (len(task.inputs) > 1 || t.config.Layout.Subtopologies[task.config.Subtopology].Merged)
 	for _, in := range task.inputs {
 		in.delay.applies = delayed
-		// A delay ends with a listing of all inputs, which includes the tables. It does not say which rows go first.
-		follows := slices.ContainsFunc(in.tables, func(tb table) bool { return in.follows(tb.Input) })
-		if (t.config.MaxTaskIdle == 0 && slices.ContainsFunc(in.tables, table.direct)) || (t.config.MaxTaskIdle > 0 && follows) {
+		if t.config.MaxTaskIdle >= 0 && slices.ContainsFunc(in.tables, table.direct) {
 			in.tablesListed = 0
 		}
 	}
