@@ -41,7 +41,7 @@ test('the site is navigated and searched without another host', async ({ page })
 
   await page.getByRole('navigation', { name: 'Navigation' }).getByRole('link', { name: 'Start', exact: true }).click();
   await page.getByRole('navigation', { name: 'Navigation' }).getByRole('link', { name: 'Quick start' }).click();
-  await expect(page.locator('pre').filter({ hasText: '--describe --group readers' })).toBeVisible();
+  await expect(page.locator('pre').filter({ hasText: 'group describe readers' })).toBeVisible();
 
   await page.getByRole('button', { name: 'Search' }).click();
   await page.getByPlaceholder('Search').fill('replace a lost disk');
