@@ -133,6 +133,9 @@ func TestRecordsOfOtherToolsAreReadOrRefusedByName(t *testing.T) {
 		`{"key":"k","value":"v"}`:                                          "whole record",
 		`{"Key":"k","Value":"v"}`:                                          "",
 		`{"partition":"/dev/sda1","offset":2048,"value":93.5}`:             "",
+		`{"sensor":"a","partition":1,"offset":2,"value":3}`:                "",
+		`{"topic":"t","partition":1,"offset":2,"timestamp":3}`:             "",
+		`{"Offset":1,"Payload":"v"}`:                                       "",
 		`{"offset":5,"value":7}`:                                           "",
 	} {
 		if got := Resemblance([]byte(line)); IsWritten([]byte(line)) || !strings.Contains(got, want) || (got == "") != (want == "") {

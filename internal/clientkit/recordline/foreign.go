@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"slices"
 	"strings"
 )
 
@@ -11,20 +12,15 @@ import (
 // schema ids or stored bytes.
 var ErrOldDownload = errors.New(`it is from the console's download "JSON with keys and values as strings", which does not determine a record's bytes; choose the console's first format, or use barnabas consume -o json`)
 
-// object is the members of a JSON object, by their names in lower case.
+// object is the members of a JSON object.
 type object map[string]json.RawMessage
 
 // membersOf returns none for text that is no JSON object.
-func membersOf(text []byte) object {
-	var members object
+func membersOf(text []byte) (members object) {
 	if json.Unmarshal(text, &members) != nil {
 		return nil
 	}
-	lower := object{}
-	for name, value := range members {
-		lower[strings.ToLower(name)] = value
-	}
-	return lower
+	return members
 }
 
 func (o object) has(names ...string) bool {
@@ -36,15 +32,26 @@ func (o object) has(names ...string) bool {
 	return true
 }
 
-func (o object) hasPosition() bool {
-	return json.Unmarshal(o["partition"], new(int32)) == nil && json.Unmarshal(o["offset"], new(int64)) == nil
+// isPrintedRecord reports whether an object has a record's position and data, and nothing but a record's members, in any
+// case. An object with a member of its own is an application's value.
+func (o object) isPrintedRecord() bool {
+	lower := object{}
+	for name, value := range o {
+		name = strings.ToLower(name)
+		if !slices.Contains([]string{"topic", "partition", "offset", "timestamp", "key", "value", "headers"}, name) {
+			return false
+		}
+		lower[name] = value
+	}
+	hasPosition := json.Unmarshal(lower["partition"], new(int32)) == nil && json.Unmarshal(lower["offset"], new(int64)) == nil
+	return hasPosition && (lower.has("value") || lower.has("key"))
 }
 
 func (o object) isKcats() bool { return o.has("payload", "offset") }
 
 // isOldDownload also recognizes a line whose member problem was removed, by a format that no Writer gives such a value.
 func (o object) isOldDownload() bool {
-	if o.has("topic") || !o.has("offset", "keyformat", "valueformat") {
+	if o.has("topic") || !o.has("offset", "keyFormat", "valueFormat") {
 		return false
 	}
 	if o.has("problem") {
@@ -53,11 +60,11 @@ func (o object) isOldDownload() bool {
 	for _, part := range []string{"key", "value"} {
 		var text string
 		isString := json.Unmarshal(o[part], &text) == nil
-		switch format := string(o[part+"format"]); format {
+		switch format := string(o[part+"Format"]); format {
 		case `"null"`:
 			return true
 		case `"json"`, `"avro"`, `"protobuf"`, `"jsonschema"`, `"msgpack"`:
-			if isString && isContainer([]byte(text)) && !o.has(part+"schemaid") {
+			if isString && isContainer([]byte(text)) && !o.has(part+"SchemaId") {
 				return true
 			}
 		}
@@ -68,24 +75,19 @@ func (o object) isOldDownload() bool {
 // IsWritten reports whether a line comes from a Writer, even if a program such as jq has changed it since, and is
 // not a value that happens to be JSON.
 func IsWritten(text []byte) bool {
-	var members map[string]json.RawMessage
-	if json.Unmarshal(text, &members) != nil {
-		return false
-	}
-	o := object(members)
+	o := membersOf(text)
 	return o.has("value", "valueFormat") || o.has("value", "keyFormat") || o.has("value", "offset", "headers")
 }
 
 // Resemblance names what a line that IsWritten rejects may be meant as, or returns "" if it is just a value.
 func Resemblance(text []byte) string {
 	o := membersOf(text)
-	isTyped := o.has("value", "key") || o.has("value", "headers")
 	switch {
 	case o.isKcats():
 		return "a record that kcat -J has printed"
-	case o.hasPosition() && (o.has("value") || o.has("topic", "timestamp")):
+	case o.isPrintedRecord():
 		return "a record that rpk or a similar tool has printed"
-	case isTyped && strings.Contains(string(text), `"value"`):
+	case o.has("value", "key"), o.has("value", "headers"):
 		return "a whole record"
 	}
 	return ""
