@@ -26,7 +26,8 @@ func serveBare(dir string) error {
 		return err
 	}
 	fmt.Println("listening")
-	return bare.Serve(l, bare.Options{Dir: dir, Complete: floor(os.Args[1]) == completeFloor, Peers: os.Args[3:]})
+	kind := floor(os.Args[1])
+	return bare.Serve(l, bare.Options{Dir: dir, Complete: kind == completeFloor, Sync: kind == syncingFloor, Peers: os.Args[3:]})
 }
 
 // bareServers are one process of package bare, or three that replicate.
@@ -38,7 +39,7 @@ type bareServers struct {
 
 func (s *side) startBare(kind floor) (*bareServers, error) {
 	count := 1
-	if kind == replicatingFloor {
+	if kind == replicatingFloor || kind == syncingFloor {
 		count = clusterNodes
 	}
 	ports, err := kit.FreePorts(count)
@@ -54,7 +55,8 @@ func (s *side) startBare(kind floor) (*bareServers, error) {
 		return nil, err
 	}
 	for i := range count {
-		if err := b.start(slices.Concat([]string{string(kind)}, b.addresses[i:], b.addresses[:i])); err != nil {
+		args := slices.Concat([]string{string(kind)}, b.addresses[i:], b.addresses[:i])
+		if err := s.onDisk(func() error { return b.start(args) }); err != nil {
 			return nil, errors.Join(err, b.stop())
 		}
 	}

@@ -40,7 +40,17 @@ func (s *side) startCluster() (*kit.Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c, c.Start()
+	for _, n := range c.Nodes {
+		if err := s.onDisk(n.Launch); err != nil {
+			return c, err
+		}
+	}
+	for _, n := range c.Nodes {
+		if err := n.WaitListening(); err != nil {
+			return c, err
+		}
+	}
+	return c, c.WaitBrokers()
 }
 
 // runClusterStart times formatted nodes from their launch to a record that all three hold.

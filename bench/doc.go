@@ -35,6 +35,8 @@
 //	start.go      start to first acknowledged record
 //	swap.go       start on a folder of Apache Kafka's to leaders everywhere
 //	cluster.go    three nodes: start, memory, CPU, latency
+//	synced.go     three nodes: producer-perf-test with flush.messages=1
+//	synced_disks.go   three nodes: syncs beside the bare server, also on a slow disk
 //	failover.go   three nodes: pauses when nodes are killed or restarted
 //	sick_nodes.go     three nodes: pauses beside a frozen or slow node
 //	sick_client.go    three nodes: the pause of package client

@@ -22,6 +22,8 @@ const (
 	completeFloor floor = "complete"
 	// replicatingFloor is three servers that copy each batch to each other.
 	replicatingFloor floor = "replicating"
+	// syncingFloor is replicatingFloor with a sync on each server before it responds.
+	syncingFloor floor = "syncing"
 )
 
 // goal is the most that Barnabas may cost over the bare server.

@@ -11,6 +11,7 @@ import (
 	"strconv"
 
 	"barnabas/bench/proc"
+	"barnabas/bench/slowdisk"
 	"barnabas/test/kit"
 )
 
@@ -46,6 +47,7 @@ type side struct {
 	node     *kit.Node    // the one that lives
 	cluster  *kit.Cluster // or the cluster
 	reserve  *proc.Reserve
+	disk     *slowdisk.Disk // if not nil, it delays the syncs of a cluster and of the bare servers
 }
 
 // newSides installs, builds and formats; what ours is compared with comes first.

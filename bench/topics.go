@@ -17,8 +17,13 @@ const promptDeletion = "log.segment.delete.delay.ms=100"
 
 // onTopic gives work a new topic with three replicas, and deletes it afterwards.
 func (s *side) onTopic(partitions int32, work func(name string, topic load.Topic) error) error {
+	return s.onTopicWith(partitions, nil, work)
+}
+
+// onTopicWith is onTopic for a topic with settings of its own.
+func (s *side) onTopicWith(partitions int32, configs map[string]string, work func(name string, topic load.Topic) error) error {
 	name := s.topicName()
-	topic, err := load.CreateReplicatedTopic(s.cluster.Addresses(), name, partitions)
+	topic, err := load.CreateConfiguredTopic(s.cluster.Addresses(), name, partitions, configs)
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@
 //
 // With peers it replicates: it writes the requests with acks=all to each peer as they are, and responds
 // when each has checked and stored them. Kafka's followers pull instead, which takes more messages.
+// With syncs, the leader syncs while its peers do, and requests that arrive meanwhile share the next sync.
 package bare
 
 import (
@@ -37,6 +38,7 @@ type partition struct {
 type Options struct {
 	Dir      string   // of its files
 	Complete bool     // Fetch responses have their last bytes
+	Sync     bool     // batches are synced before the response
 	Peers    []string // addresses of the servers that get a copy
 }
 

@@ -59,7 +59,7 @@ func (s *server) produce(c net.Conn, first *kmsg.ProduceRequest, arrived []byte,
 		}
 		if len(batches) > 0 {
 			answered := responses[:len(batches)*len(one)]
-			if err := errors.Join(followers.send(buffer[:len(batches)*size], size), p.write(batches), followers.await(answered)); err != nil {
+			if err := errors.Join(followers.send(buffer[:len(batches)*size], size), p.write(batches), s.sync(p), followers.await(answered)); err != nil {
 				return err
 			}
 			if _, err := c.Write(answered); err != nil {
@@ -73,6 +73,13 @@ func (s *server) produce(c net.Conn, first *kmsg.ProduceRequest, arrived []byte,
 		}
 		have += n
 	}
+}
+
+func (s *server) sync(p *partition) error {
+	if !s.Sync {
+		return nil
+	}
+	return unix.Fdatasync(int(p.file.Fd()))
 }
 
 func (p *partition) write(batches [][]byte) error {

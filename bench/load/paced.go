@@ -4,8 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
@@ -18,7 +20,8 @@ type Paced struct {
 	Address     string
 	Topic       Topic
 	Connections int
-	Rate        int // requests a second
+	Rate        int  // requests a second
+	Random      bool // the gaps between requests are those of independent senders, and not all equal
 	Duration    time.Duration
 	BatchBytes  int
 	RecordBytes int
@@ -51,6 +54,9 @@ func (l Paced) Run() (PacedResult, error) {
 		sockets[i] = fd
 	}
 	schedule := schedule{start: time.Now().Add(50 * time.Millisecond), interval: time.Second / time.Duration(l.Rate)}
+	if l.Random {
+		schedule.randomize(n)
+	}
 	latencies, late := make(Latencies, n), make(Latencies, n)
 	errs := make([]error, l.Connections+1)
 	var all sync.WaitGroup
@@ -76,9 +82,23 @@ func (l Paced) Run() (PacedResult, error) {
 type schedule struct {
 	start    time.Time
 	interval time.Duration
+	offsets  []time.Duration // if not nil, they replace the multiples of interval
+}
+
+// randomize spreads n requests at random over the same time. Each run has the same times.
+func (s *schedule) randomize(n int) {
+	random := rand.New(rand.NewPCG(1, 1))
+	s.offsets = make([]time.Duration, n)
+	for i := range s.offsets {
+		s.offsets[i] = time.Duration(random.Float64() * float64(n-1) * float64(s.interval))
+	}
+	slices.Sort(s.offsets)
 }
 
 func (s schedule) due(request int) time.Time {
+	if s.offsets != nil {
+		return s.start.Add(s.offsets[request])
+	}
 	return s.start.Add(time.Duration(request) * s.interval)
 }
 

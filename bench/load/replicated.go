@@ -12,18 +12,23 @@ import (
 // min.insync.replicas=2, and waits until its leaders serve. addresses are those of brokers
 // 1, 2, …, which lead the partitions in turn.
 func CreateReplicatedTopic(addresses []string, name string, partitions int32) (Topic, error) {
-	return createReplicatedTopic(addresses, name, partitions, 0)
+	return createReplicatedTopic(addresses, name, partitions, 0, nil)
+}
+
+// CreateConfiguredTopic is CreateReplicatedTopic with further settings.
+func CreateConfiguredTopic(addresses []string, name string, partitions int32, configs map[string]string) (Topic, error) {
+	return createReplicatedTopic(addresses, name, partitions, 0, configs)
 }
 
 // CreateTopicLedBy is CreateReplicatedTopic for one partition, which the broker with an id leads.
 func CreateTopicLedBy(addresses []string, name string, leader int32) (Topic, error) {
-	return createReplicatedTopic(addresses, name, 1, leader-1)
+	return createReplicatedTopic(addresses, name, 1, leader-1, nil)
 }
 
 // createReplicatedTopic gives partition 0 the leader addresses[first].
-func createReplicatedTopic(addresses []string, name string, partitions, first int32) (Topic, error) {
+func createReplicatedTopic(addresses []string, name string, partitions, first int32, configs map[string]string) (Topic, error) {
 	brokers := int32(len(addresses))
-	a := Assignment{Replicas: make([][]int32, partitions), MinISR: 2, Address: func(id int32) string { return addresses[id-1] }}
+	a := Assignment{Replicas: make([][]int32, partitions), MinISR: 2, Configs: configs, Address: func(id int32) string { return addresses[id-1] }}
 	for p := range partitions {
 		for i := range brokers {
 			a.Replicas[p] = append(a.Replicas[p], (first+p+i)%brokers+1)
@@ -38,6 +43,8 @@ type Assignment struct {
 	Replicas [][]int32
 	// MinISR is the topic's min.insync.replicas.
 	MinISR int
+	// Configs are its other settings.
+	Configs map[string]string
 	// Address returns the address of the broker with an id.
 	Address func(id int32) string
 }
@@ -47,6 +54,9 @@ func CreateAssignedTopic(name string, a Assignment) (Topic, error) {
 	minISR := strconv.Itoa(a.MinISR)
 	wanted := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: -1, ReplicationFactor: -1,
 		Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: "min.insync.replicas", Value: &minISR}}}
+	for key, value := range a.Configs {
+		wanted.Configs = append(wanted.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: &value})
+	}
 	topic := Topic{Partitions: int32(len(a.Replicas))}
 	for p, replicas := range a.Replicas {
 		wanted.ReplicaAssignment = append(wanted.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(p), Replicas: replicas})
