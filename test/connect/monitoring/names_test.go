@@ -56,7 +56,7 @@ func checkNames(t *testing.T, page, exporter []string, own ...string) {
 }
 
 // The names of a node that begin with kafka_ although the exporter does not serve them so.
-// docs/operate/existing-dashboards.md lists the same.
+// docs/operate/existing-dashboards.md summarizes them.
 var (
 	ownOnAllPages = []string{
 		`\w+_seconds_(bucket|sum|count)`, // histograms
