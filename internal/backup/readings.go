@@ -10,6 +10,11 @@ import (
 	"barnabas/internal/protocol/kafka"
 )
 
+// A reading is one pass over the ends of the topics that have had transactions of version 1. The readings stop when
+// each producer has been absent from four listings of the transactions in PrepareCommit, or from up to 32 after a
+// cut that failed. One reading is enough if nothing has moved. A cluster without version 1 has readings only in the
+// backup's first round.
+
 const (
 	// A round reads the ends again until each producer has been idle in some listings of the transactions.
 	// Their number rises to the most after an undecided cut, and falls by one after another.

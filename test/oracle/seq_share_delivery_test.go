@@ -52,6 +52,9 @@ func shareDeliverySequences() (list []sequence) {
 	return list
 }
 
+// TestRecordDeliveryScripts records the responses of Apache Kafka 4.4 that the tests of share groups replay:
+//
+//	go test -run RecordDeliveryScripts . -record-deliveries
 func TestRecordDeliveryScripts(t *testing.T) {
 	if !*recordDeliveries {
 		t.Skip("needs -record-deliveries")

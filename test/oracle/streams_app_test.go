@@ -21,6 +21,8 @@ const streamsRecording = "../../internal/broker/coordinator/group/testdata/strea
 
 // TestRecordStreamsGroups records the requests, responses and records of Apache Kafka
 // for the sequences that do not depend on time.
+//
+//	go test -run TestRecordStreamsGroups . -record-streams-groups
 func TestRecordStreamsGroups(t *testing.T) {
 	if !*recordStreamsGroups {
 		t.Skip("needs -record-streams-groups")

@@ -14,6 +14,11 @@ import (
 	"barnabas/internal/backup/state"
 )
 
+// The follower saves each ACL and quota before it creates it, and changes or deletes only those. It creates DENY
+// ACLs and deletes ALLOW ACLs first, so that an interruption grants nothing. After the first promotion of any topic
+// the standby has clients of its own, so its ACLs and quotas then change only in further promotions, whose plans
+// list the removals.
+
 // changesPerRequest is below the controller's limit of records for one request.
 const changesPerRequest = 1000
 

@@ -14,6 +14,12 @@ import (
 	"barnabas/internal/protocol/kafka"
 )
 
+// A topic that the source has deleted stays for deleted.topics.retention.ms, and at most for as long as the backup
+// has it. If the source uses the name again, the old topic stays and the new one waits in the backup, unless the
+// old one never had a record. The new one is followed when the retention has passed, or when an operator deletes
+// the old one on the standby. A promotion takes the new topic and loads it from the backup, and one with --deleted
+// takes the old topic.
+
 // deletedAtSource returns the followed topics that a point does not have, in the order of their names.
 func deletedAtSource(topics map[string]*topic, point state.Point) (deleted []*topic) {
 	for _, name := range slices.Sorted(maps.Keys(topics)) {

@@ -11,6 +11,14 @@ import (
 	"barnabas/internal/protocol/kafka"
 )
 
+// A partition with another history is loaded again, unless the point's log start has passed the standby's log end.
+// The follower first waits until the backup has read the new log to its end. A promotion does not wait, because a
+// restore would have only that part too.
+//
+// The backup also renews its copy of a compacted log that has doubled. The renewed copy can lack a tombstone that a
+// lagging standby has not seen. So the follower goes on reading the copies that it saved, until the partition has
+// passed the renewed offsets. Only if those copies have expired or are damaged does it load the partition again.
+
 // partition is a partition of a followed topic.
 type partition struct {
 	name kafka.TopicPartition

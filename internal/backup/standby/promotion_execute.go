@@ -13,6 +13,9 @@ import (
 	"barnabas/internal/base/retry"
 )
 
+// A planned promotion adds no margin of offsets or schema ids, so its topics could still be followed. If it is
+// interrupted before it has released one, the next run therefore starts over with the newest point.
+
 const (
 	// applyAttempts is how often a promotion tries to bring the standby to its point. A broker that is behind,
 	// or has just failed, can spoil one attempt.

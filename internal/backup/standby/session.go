@@ -19,6 +19,21 @@ import (
 	"barnabas/internal/base/retry"
 )
 
+// A session applies a point in these steps, each of which compares the point with the standby:
+//
+//   - It applies ACLs and quotas, before any topic that they protect exists.
+//   - It deletes, creates, extends and configures topics. A topic that fails does not stop the others, and neither
+//     does a name that a topic of the standby's own has taken.
+//   - It empties the partitions whose history has changed.
+//   - It imports records from each partition's log end on.
+//   - It raises the log starts to those of the point. That is the only retention of a followed topic.
+//
+// Only clients need committed offsets, the configurations of groups and the cluster's defaults, so the promotion
+// restores them.
+//
+// The standby's brokers compact a followed topic as they would any other. That is safe, because the topic has only
+// committed records, and each record that replaces another is in every later point of the same history.
+
 // stateReplicas is the replication factor of the state's topic, if the standby has that many brokers.
 const stateReplicas = 3
 

@@ -172,7 +172,7 @@ func (c *core) registration() kmsg.Request {
 }
 
 // features returns the features in order of name. Controllers recognize the releases that destroy
-// tiered topics by another order (decision 0050).
+// tiered topics by another order (docs/design/mixed-clusters.md).
 func (c *core) features() []kmsg.BrokerRegistrationRequestFeature {
 	out := slices.Clone(c.o.Features)
 	if c.o.Tiering {

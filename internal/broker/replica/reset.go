@@ -18,6 +18,24 @@ import (
 // A standby's follower resets a partition to load it again from offset 0. The controller begins a leader epoch,
 // and stores it as the partition's first epoch in the same batch. So a replica learns of the reset no later than
 // of any epoch after it, and can empty its log before it appends in one (invariant 14).
+//
+// When a reset has returned, no replica serves or leads with an earlier record, and the reset never removes a later
+// one. It takes these steps:
+//
+//   - The client sets barnabas.restore.first.epoch.PARTITION to the partition's next leader epoch, with
+//     IncrementalAlterConfigs. Any other value is refused, so a delayed request changes nothing.
+//   - The controller stores the key and begins that epoch in one batch. The key is never described, and stays until
+//     the topic is deleted, because a replica can return after the release.
+//   - A replica with an older log neither leads nor follows. It removes the log's checkpoints and then its
+//     segments, so a crash in between is not reported as a loss. On a full disk it waits for space.
+//   - The client waits until each replica in the ISR has the epoch, and the leader reports the end 0. Its importers
+//     then ignore leaders of earlier epochs.
+//
+// The leader epochs of a log show whether it is older. A log whose records have all been deleted has none after a
+// restart, so each replica also stores the epoch in its entry for the last committed batch. If that entry is lost
+// too, such a log keeps its end only if the topic is released and the replica can be elected.
+//
+// Partitions that are added to a held topic begin in the leader epoch of partition 0.
 
 // resetRetry is the pause after a reset has found the disk full.
 const resetRetry = time.Second

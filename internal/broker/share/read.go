@@ -16,6 +16,9 @@ import (
 	"barnabas/internal/storage/producerstate"
 )
 
+// Offsets without a record to deliver must not hold the start offset back. So the broker archives aborted records,
+// compacted offsets, and the transaction markers that librdkafka does not acknowledge.
+
 const (
 	// maxEmptyReads is how many reads of aborted or compacted offsets one operation makes before
 	// it lets others run.

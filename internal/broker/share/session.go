@@ -10,6 +10,8 @@ import (
 	"barnabas/internal/protocol/kafka"
 )
 
+// A closed session or connection releases its locks, which can take up to the MaxWaitMs of a fetch that is waiting.
+
 // The session epochs with a meaning of their own.
 const (
 	OpenEpoch  int32 = 0

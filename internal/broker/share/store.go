@@ -11,6 +11,9 @@ import (
 	"barnabas/internal/protocol/sharestate"
 )
 
+// The first start offset is stored before anything is delivered. The next leader would otherwise resolve "latest"
+// again, and skip records.
+
 // retryDelay is the pause after a failure of the share coordinator or of remote storage.
 const retryDelay = 100 * time.Millisecond
 

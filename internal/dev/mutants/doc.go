@@ -9,4 +9,7 @@
 //	go test ./internal/dev/mutants -plant -run 'Found/streams'  those of one area
 //
 // The coordinators and the simulation have their own, which search with seeds.
+//
+// The gate also checks that each numbered invariant of Connect, Streams, the schema registry and security has a
+// fault.
 package mutants

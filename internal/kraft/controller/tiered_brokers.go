@@ -15,7 +15,17 @@ import (
 
 // A broker of release 0.1 or 0.2 ignores remote.storage.enable. As a leader it reports the
 // start of its local log as the log start, and the next leader deletes every remote segment below
-// it. This file keeps such brokers away from tiered topics (invariant 9, decision 0050).
+// it. This file keeps such brokers away from tiered topics (invariant 9).
+//
+// The registration record of 0.1 and 0.2 equals that of Apache Kafka 4.4, whose brokers must be able to host tiered
+// topics. So the controller uses three signals, none of which changes the format of the metadata log:
+//
+//   - A broker with tiered storage registers the feature barnabas.tiered.storage, which is never finalized.
+//   - Only 0.1 and 0.2 send Apache Kafka's seven features in one particular order.
+//   - The client id of a Barnabas heartbeat starts with "barnabas". A broker without the feature gets a new replica
+//     of a tiered topic only after a heartbeat has shown that it is Apache Kafka.
+//
+// An old broker that is already registered is not fenced, because that would take its other topics offline.
 
 // isOldRelease reports whether a registration is from release 0.1 or 0.2. Their features
 // equal those of Apache Kafka 4.4, but only they send them in this order.

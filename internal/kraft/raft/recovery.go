@@ -6,6 +6,14 @@ import (
 	"barnabas/internal/protocol/kafka"
 )
 
+// A directory id also tells the controller which disk holds a broker's replicas, so the new id of a dynamic voter
+// contains a hash of the disk's first id. A sole voter keeps its id, because no other node could change the voter
+// set.
+//
+// --auto-format derives the directory ids of initial controllers from the cluster id and the node id, so a node
+// with an empty disk would get its old id again. It takes a random one if another controller already has its
+// registration.
+
 // Recovery says what a node may have forgotten, and so what it must not do (R9). The
 // zero value restricts nothing. The owner makes a change durable before it carries out
 // the effects of the input that caused it.

@@ -40,7 +40,16 @@ func (c *Client) chooseVersion(req kmsg.Request) error {
 
 // LowestVersion returns the lowest version that keeps the meaning of req, and the field that needs
 // it. The encoder drops the fields that a version lacks, so a sender that sets a field which its
-// receiver must not miss adds a case here. docs/design/mixed-clusters.md lists those that may be dropped.
+// receiver must not miss adds a case here.
+//
+// These fields may be dropped:
+//
+//   - The sender's directory id and endpoints in the quorum's requests, because static voters do not use them.
+//   - The follower's high watermark in Fetch, which only ends a wait sooner.
+//   - The timeout of a remote search in ListOffsets, because the receiver uses its own.
+//   - AckWhenCommitted=false in AddRaftVoter, because the response only comes later.
+//   - The transaction version in WriteTxnMarkers, because a leader before 4.2 has one rule for producer epochs.
+//   - The count of completed records in WriteShareGroupState, because a coordinator before 4.2 reports no lag.
 func LowestVersion(req kmsg.Request) (version int16, field string) {
 	switch r := req.(type) {
 	case *kmsg.VoteRequest:

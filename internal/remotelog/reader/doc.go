@@ -8,6 +8,15 @@
 // Records are downloaded in blocks. A block is a range of a segment that begins at a batch. The
 // offset index says where ranges begin, so several can be downloaded and checked in parallel.
 //
+// A cold read takes three requests: the manifest, the offset index and the block. A sequential reader gets a
+// read-ahead of four times what it has read so far, up to a limit.
+//
+// An abort is indexed where its marker is. So a read_committed fetch searches the transaction indexes of later
+// segments too, and then the local log, until the last stable offset is beyond its records.
+//
+// Only the log decides that an offset is out of range. No error ends the wait of a fetch early, so clients do not
+// spin. A search by time never falls back to the local log after a failure, because it would skip remote records.
+//
 // # Invariants
 //
 //  1. A byte is served only as part of a whole batch whose CRC, offsets and leader epoch have been

@@ -2,6 +2,14 @@ package eventtime
 
 import "slices"
 
+// Sub-topologies have a cycle if a repartition leads back to the one that writes it, and in every foreign-key join.
+// But the graph of the operators has no cycle, so each operator gets a level: the greatest number of repartition
+// topics on a cycle that its records can still pass. In a foreign-key join, the left table has level 2, the right
+// table 1, and the responses 0.
+//
+// An operator waits only for the inputs of its own level and the higher ones. These include all that reach it and
+// none that it feeds, so no wait is circular (invariant 2).
+
 // Layout is the sub-topologies of an application, with the sizes of their topics. It does not change.
 type Layout struct {
 	Subtopologies []Subtopology

@@ -10,6 +10,9 @@ import (
 	"barnabas/client"
 )
 
+// Java and release 0.2 ignore the entries in which a task publishes its progress. A task leaves out entries that
+// would exceed 4,096 bytes, which only delays results.
+
 // The names of entries in the metadata of committed offsets. No operator's name has a slash in front.
 const (
 	// releasedPrefix starts the names of releasedEntry.

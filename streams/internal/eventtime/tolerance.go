@@ -9,6 +9,9 @@ import (
 // looks older than a row that was written for it. So if the key has no row at that time, the lookup takes the
 // key's first later row within a tolerance (invariant 7). A table keeps the rows that later ones replace, so the
 // task can apply those later rows before the record.
+//
+// Direct inputs that depend on the same table move ahead with its rows. Updates past the watermark bypass the
+// cache, so that a restoration derives the same saved rows.
 
 // Lookups says which rows a lookup after a repartition finds.
 type Lookups struct {

@@ -3,4 +3,7 @@
 //
 //	go test ./generated -db postgresql -run TestCopyEqualsTheTable -seeds 200
 //	go test ./generated -db mysql -run TestEventsEqualDebeziums -seeds 10
+//
+// A seed gives tables, transactions, migrations and kills, and the captured copy must equal the table. Each
+// difference that the tests tolerate is a rule in package script that quotes the manual.
 package generated

@@ -6,6 +6,9 @@
 // It knows no connections and no authorization. No method blocks except Close, and each reply
 // function runs once, on any goroutine.
 //
+// Resets and deletions need a group without members. A topic is marked as deleting in the group's log before its
+// state is deleted, so a request that fails halfway can be repeated.
+//
 // Invariants:
 //
 //  1. The changes of one group run one at a time, in the order of their arrival.

@@ -10,6 +10,9 @@ import (
 	"barnabas/internal/protocol/sharestate"
 )
 
+// A partition is assigned only after its share coordinator has state for it, so the first heartbeat of a new group
+// gets an empty assignment.
+
 // Initialize creates the state of the subscribed partitions that a group has not initialized. If
 // that fails or is refused, a later heartbeat requests it again.
 func (c *Coordinator) Initialize(id string) {

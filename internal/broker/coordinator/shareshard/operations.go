@@ -10,6 +10,9 @@ import (
 	"barnabas/internal/protocol/sharestate"
 )
 
+// An initialization that repeats the state epoch without a start offset changes nothing once a leader has stored
+// one. Apache Kafka resets the state, so a late duplicate can make the group skip records there.
+
 // Kind is the type of an operation.
 type Kind int8
 

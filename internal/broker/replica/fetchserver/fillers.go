@@ -8,6 +8,11 @@ import (
 	"barnabas/internal/storage/commitlog"
 )
 
+// No other end of a log suits every client either. If the last batch covers a large gap, KafkaJS 2.2.4 and sarama
+// 1.61 take a fetch for each offset. If the log ends with a transaction marker, kafka-go 0.4.51 delivers the marker
+// as a record. Java, librdkafka, kafka-python and franz-go wait correctly at all three ends. A share fetch skips a
+// filler without acquiring its offsets.
+
 // A filler is a batch without records or producer, which stands for unused offsets. A restore leaves
 // them, also at the log end. Two common clients cannot take a response that has nothing else: kafka-go
 // continues at offset 1 and delivers the partition again, and KafkaJS repeats its fetch at once, for

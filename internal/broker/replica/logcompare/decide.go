@@ -31,6 +31,14 @@ const (
 )
 
 // Decide compares the log of a recovering leader with the reports of all live replicas.
+//
+// The leader serves if the other log is a prefix of its own, and hands over if the other log continues it. For logs
+// that diverge:
+//
+//   - Below one of the two high watermarks, the log with the committed records leads.
+//   - Below both, after a shared batch, the later epoch wins, as in the earlier unclean election.
+//   - Above both, the leader hands over to the later epoch. That replica serves if no leader has served after its
+//     last batch.
 func (l Log) Decide(reports []Report) (d Decision) {
 	// A high watermark also vouches for this log, as far as the two logs agree.
 	for _, r := range reports {

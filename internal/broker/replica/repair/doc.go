@@ -9,6 +9,11 @@
 // It knows a partition only through the interface Partition, and changes a log only under that
 // partition's append lock. Packages commitlog and scrub find the damage and write the files.
 //
+// A log is checked at once when a reader finds something wrong, or when a follower asks for the same records again.
+// On Linux the scrub uses direct I/O, so it sees the bytes on the disk and evicts nothing from the page cache. A
+// leader checks the first batch of each response, so that a follower copies no wrong header. A read_committed fetch
+// fails while a transaction index is known to be wrong, because it could return aborted records.
+//
 // Invariants:
 //
 //  1. A partition has at most one job, and only Run's goroutine works on jobs.

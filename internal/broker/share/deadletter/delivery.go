@@ -17,6 +17,9 @@ import (
 	"barnabas/internal/protocol/sharestate"
 )
 
+// The broker produces as its own principal, which needs WRITE on the dead-letter topic, and CREATE to create it. A
+// letter goes to the record's partition number modulo the partitions of that topic.
+
 // requestTimeout bounds one request, and one read of an original record.
 const requestTimeout = 15 * time.Second
 

@@ -6,6 +6,16 @@
 // interfaces and the bucket, never under a lock. So the simulation runs it from a seed. Rounds of
 // different kinds may run at the same time, but two of one kind and partition may not.
 //
+// Each deletion writes DELETE_SEGMENT_STARTED, removes the objects, and writes DELETE_SEGMENT_FINISHED, so the next
+// leader can complete it. The leader deletes an unfinished upload if finished segments cover it, it is below the
+// log start, or its history was replaced. A sweep deletes one that is a day old and has no manifest; an uploader
+// gives up after twelve hours. A write can reach the store after its sender has given up, so the objects of an
+// unfinished upload are removed a second time, at most five minutes later.
+//
+// A sweep deletes the segments of an existing topic only if the controller confirms remote.storage.enable=false and
+// remote.log.delete.on.disable=true after they were listed. When tiering is turned on again, a sweep may still be
+// about to take the earlier segments, so for a minute they permit no local deletion.
+//
 // Invariants:
 //
 //  1. A leader reads the metadata to its end, once in each leader epoch, before it uploads or deletes.

@@ -2,6 +2,10 @@ package failover
 
 import "time"
 
+// A probe half-closes its connection, because any broker then closes it without a log line, whatever its security
+// protocol. The partitions of a broker that fails it get, if possible, a leader that has just responded. After a
+// refused probe, the broker joins no ISR until it sends a heartbeat.
+
 // Pauses between the probes of one broker double from firstPause. They start short
 // because the kernel may close the heartbeat connection of a killed process a moment
 // before its listening socket, and a broker may listen a moment after it is unfenced.

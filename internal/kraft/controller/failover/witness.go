@@ -15,6 +15,9 @@ import (
 //
 // The suspect is not among its witnesses. So a rack with exactly half of the brokers fails over: of twelve, six
 // of the eleven others respond. That is safe, because only one side of a split network has an active controller.
+//
+// A broker that was replaced in the last 2 seconds counts against the majority. A proxy that closes its listeners
+// one by one would otherwise pass the test each time.
 
 const (
 	// witnessWait is how long a failure waits for the remaining witnesses when a majority has responded.
