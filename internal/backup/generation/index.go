@@ -21,6 +21,9 @@ const (
 )
 
 // Index is a generation without the records of its compacted topics.
+//
+// Time is when the backup began, by the clock of the tool. A null name in a quota is the default entity of its
+// type.
 type Index struct {
 	Version   int       `json:"version"`
 	Number    int64     `json:"generation"`
@@ -44,6 +47,9 @@ type Index struct {
 }
 
 // Topic is a topic at the time of a backup.
+//
+// Kind is "tiered", "copied" or "unprotected". Inherited has cleanup.policy, retention.ms and retention.bytes where
+// they apply. Partitions has one entry for each partition, in order.
 type Topic struct {
 	Name     string   `json:"name"`
 	ID       state.ID `json:"id"`
@@ -62,6 +68,10 @@ type Topic struct {
 }
 
 // Partition is a partition at the time of a backup. It is zero where that is unknown.
+//
+// That is so in an unprotected topic, and if its leader did not respond. End is the high watermark, or for a copied
+// topic the last stable offset. Epochs are the leader's from the log start on, and identify the history that the
+// committed offsets belong to.
 type Partition struct {
 	LogStart kafka.Offset `json:"logStart,omitempty"`
 	End      kafka.Offset `json:"end,omitempty"`

@@ -18,6 +18,9 @@ import (
 	"barnabas/internal/objectstore"
 )
 
+// The store checks each upload by its Content-MD5. If an S3 store confirms the CRC-32C of a first upload, as Amazon
+// S3 and MinIO do, later packs carry only that, which saves CPU time.
+
 // Location is a store and the key prefix before "_backup/".
 type Location struct {
 	Store  objectstore.Archive

@@ -1,5 +1,5 @@
 // Package progress stores how far the restore of a tiered topic is, in the bucket of the target.
-// docs/formats/backup.md describes the objects.
+// Topic specifies the objects, and docs/formats/backup.md says where they are.
 //
 // Files:
 //

@@ -33,6 +33,16 @@ const (
 )
 
 // Topic is the state of the restore of one topic.
+//
+// It is stored as JSON with the version 1, and each phase is stored before its first effect. If the topic does not
+// exist, the next run continues according to the phase:
+//
+//   - In "copying", objects with the target id may exist. It keeps the id, and copies the rest.
+//   - In "registering", records in __remote_log_metadata may exist too. It keeps the id if the digest is the same
+//     and 12 hours have not passed since Registered. Otherwise it deletes the copies and takes a new id.
+//   - In "creating", the topic may have been created and deleted, so it marks the old id as deleted and takes a new
+//     one.
+//   - In "done", the log starts and the offsets of groups may have been set too. It takes a new id.
 type Topic struct {
 	Version int   `json:"version"`
 	Phase   Phase `json:"phase"`

@@ -13,7 +13,7 @@ import (
 
 // A partition with another history is loaded again, unless the point's log start has passed the standby's log end.
 // The follower first waits until the backup has read the new log to its end. A promotion does not wait, because a
-// restore would have only that part too.
+// restore too would have only the part that the backup has read.
 //
 // The backup also renews its copy of a compacted log that has doubled. The renewed copy can lack a tombstone that a
 // lagging standby has not seen. So the follower goes on reading the copies that it saved, until the partition has

@@ -17,6 +17,34 @@ import (
 	"barnabas/internal/protocol/kafka"
 )
 
+// This file specifies the records of __barnabas_standby. A key is a kind, a slash, and the JSON of what the record
+// is about. A value is JSON, and a tombstone removes the entry. Ids are 22 characters of unpadded URL-safe base64,
+// and times follow RFC 3339. Optional fields are left out if they are empty or false.
+//
+//	standby/""      {"version":1,"backup":"AQAAAAAAAAAAAAAAAAAAAA","cluster":"MkU3OEVBNTcwNTJENDM2Qg","point":42}
+//	topic/"orders"  {"id":"AgAAAAAAAAAAAAAAAAAAAA","source":"AwAAAAAAAAAAAAAAAAAAAA","extents":{"0":[{"copy":7,"from":0}]}}
+//	promotion/0     {"topics":["orders"],"parts":[{"point":42,"topics":["orders"]}],"finished":"2027-01-02T03:04:05Z"}
+//
+//   - standby/"" has a savedStandby. Its version is 1, and applies to all records. completeUpTo is when the newest
+//     point began that is a cut, and that was applied without a failure.
+//   - topic/"NAME" has a savedTopic, which does not apply to a topic with another id. An extent says which copy of
+//     the backup has the offsets that begin at "from".
+//   - acl/ACL has true. A writer creates this ACL on the standby, and may delete it. ACL has resourceType,
+//     resourceName, patternType, principal, host, operation and permission, in that order.
+//   - quota/{"entity":ENTITY,"key":KEY} has true. A writer sets this quota on the standby, and may change it.
+//     ENTITY is a string with the JSON of a map from entity types to names, in which null is the default.
+//   - denial/ACL has true. A promotion creates this ACL at the source, so it must not reach the standby.
+//   - promotion/NUMBER has a promotion, and the numbers begin at 0.
+//
+// In a promotion, topics, exclude and deleted are the command's selection; without topics and deleted, it is the
+// whole cluster. parts has at least one point, each with the topics that are promoted from it, or with those to
+// exclude. planned is set if the source takes part. offsetMargin is the requested margin, or -1 for an estimate.
+// finished is when the last topic was released; without it, the promotion is running or was interrupted. losses has
+// the first 20 losses of its result, as sentences.
+//
+// A reader ignores unknown fields. It refuses the whole state if a record has an unknown kind, another version or a
+// malformed value, because that record may be a promotion.
+
 // stateVersion is the version of the records in kafka.StandbyStateTopic.
 const stateVersion = 1
 

@@ -4,6 +4,11 @@
 //
 // Results go to standard output. Questions, warnings and errors go to standard error.
 //
+// The short commands have their own parser. That of Kafka's tools has no -p3, skips stray words and takes
+// --yes=false for --yes, and scripts rely on that. Cobra cannot serve the whole binary, because Kafka's tools must
+// parse and fail as Apache Kafka's do. With Cobra for the short commands alone, two generators of the shell's one
+// completion would have to be joined, and most of this package would remain.
+//
 // Files:
 //
 //	command.go   the declaration of a command, and the common options

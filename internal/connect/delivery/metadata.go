@@ -7,8 +7,23 @@ import (
 	"barnabas/client"
 )
 
+// A task can write later records while it repeats a refused one. It then commits the offset of the first record
+// that is not settled, and the metadata of that offset tells the next task which later records need no second
+// write:
+//
+//	barnabas-held 1 TOPIC-ID 17,3,5
+//
+// 1 is the version of the format. TOPIC-ID is the topic's id, or empty if the brokers have none. The numbers are
+// offsets, each but the first as the distance from the one before. All but the last are pending, and the last is
+// the end of the range. In the example, 17 and 20 are pending, and the other records before 25 are written or
+// skipped. A list of more than 3,000 bytes ends before the first record that does not fit.
+//
+// A task ignores the metadata if it has another version or topic id, or if the first number is not the committed
+// offset. Earlier releases and Java workers ignore it too. They write all records from the committed offset again,
+// so none is lost.
+
 const (
-	// metadataPrefix names the format and its version; see docs/formats/held-records.md.
+	// metadataPrefix names the format and its version.
 	metadataPrefix = "barnabas-held 1 "
 	// maxMetadata keeps the list well below the default of offset.metadata.max.bytes.
 	maxMetadata = 3000

@@ -26,6 +26,10 @@ const (
 )
 
 // chunkIndex maps the positions of a log to those of its object.
+//
+// The index of a compressed log has the type "variable". Its transformedChunks is a zstd frame in base64 with the
+// i32 count of chunks, an i32 base, an i8 width, each stored size but the last minus the base in that width, and
+// the i32 last size. A single chunk has only the count and its size.
 type chunkIndex struct {
 	Type              string `json:"type"`
 	OriginalChunkSize int64  `json:"originalChunkSize"`

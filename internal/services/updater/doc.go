@@ -8,6 +8,20 @@
 // The package also has the locator, an init container that finds a pod's rack and outside address. Its
 // termination message reports them, so the updater can replace a pod whose Service has another address.
 //
+// The updater costs one more pod with a Role, and needs no Kafka credentials. These alternatives were rejected:
+//
+//   - minReadySeconds is a timer, and some versions of Kubernetes ignore it for parallel pods.
+//   - A readiness probe that fails whenever a node is out of sync would let load take all nodes out of the Service
+//     at once.
+//   - A preStop hook that waits is ended by the grace period, and cannot tell an update from a shutdown of all
+//     nodes.
+//   - A Helm hook does not run for kubectl rollout restart.
+//   - Lowering the update's partition cannot replace a failed pod with a low ordinal first, and Helm owns the
+//     field.
+//   - The policy OrderedReady cannot start a cluster, because voters need each other to become ready.
+//
+// The package does not use k8s.io/client-go, because every command pays for a linked library.
+//
 // Invariants:
 //
 //  1. A ready pod is stopped only while all pods are ready, and only by an eviction. The disruption

@@ -9,7 +9,33 @@ import (
 	"barnabas/client"
 )
 
-// The plan's format is described in docs/formats/clickhouse-plan.md.
+// A plan is the metadata of a partition's committed offset:
+//
+//	barnabas-clickhouse 1 TOPIC-ID OFFSET END GROUP FIRST STOP NONCE DEFINITION
+//	barnabas-clickhouse 1 q1Sh-9_ISia_zwGINzRvyQ 90 200 d4ace30bbbca85cc 100 150 2a 7f
+//
+// Its parts are:
+//
+//   - 1 is the version of the format.
+//   - TOPIC-ID is the topic's id, or "-" if the brokers have none.
+//   - OFFSET and END are the window: the records from the committed offset to before END.
+//   - GROUP is the id of the group that is being inserted.
+//   - The insert has that group's records from FIRST to before STOP. If they are equal, no insert is in doubt.
+//   - NONCE is a random number of the task that planned the insert.
+//   - DEFINITION is the cityHash64 of the table's create_table_query, or 0 if it has changed between attempts.
+//
+// Offsets are decimal. GROUP, NONCE and DEFINITION are hexadecimal.
+//
+// A group is the records of a window that have the same format and the same topic after transforms. Its id is the
+// 64-bit FNV-1a hash of one letter and that topic. The letter is b for RowBinary, j for JSON, c for CSV or t for
+// TSV. Groups are inserted in the order of their ids.
+//
+// A task that finds a plan reads to END. It skips the groups with lower ids and the group's records before FIRST,
+// and repeats the insert with the insert_deduplication_token TOPIC-ID-PARTITION-FIRST-STOP-GROUP-NONCE, in which a
+// missing topic id is empty.
+//
+// A task ignores a plan with another topic id, or whose OFFSET is not the committed one. It fails on a damaged plan
+// or another version. Without exactlyOnce it ignores all plans, and may repeat the window's rows.
 const (
 	planPrefix = "barnabas-clickhouse "
 	planFormat = planPrefix + "1 %s %d %d %x %d %d %x %x"

@@ -150,7 +150,21 @@ func (f *file) write(offset int64) (grown int64, err error) {
 // end of its span, which are in the plan, whereas its last record may be compacted before a rebuild.
 //
 // The other two tell a recovery from a second pass over the same offsets. Objects of release 0.2 lack
-// them. docs/formats/s3-object-metadata.md has the formats.
+// them.
+//
+// The values of this user metadata (x-amz-meta-*) are:
+//
+//   - kafka-topic-id: the id of the topic, if the brokers have topic ids.
+//   - kafka-offsets: PARTITION:FIRST-LAST, the object's first offset and the last offset of the files that were
+//     closed with it.
+//   - kafka-plan: GROUP@CLOCK, the CRC-32 of the consumer group's id and the time in milliseconds that the plan has
+//     for these files.
+//   - kafka-content: SIZE:CRC, the size of the object in bytes and its CRC-32.
+//
+// A CRC-32 uses the IEEE polynomial and is written as eight hexadecimal digits. An existing object counts as
+// uploaded if the first two values match, and also one of the last two if it has them. In a restored topic, an
+// object with the source's topic id and the connector's own GROUP holds the restored records of its directory up to
+// LAST, and the task skips them.
 const (
 	topicIDMetadata = "kafka-topic-id"
 	offsetsMetadata = "kafka-offsets"

@@ -2,6 +2,14 @@
 //
 // Searches and live tails respond with a stream of JSON objects, one per line.
 //
+// The console stores nothing, so uploaded Protobuf definitions stay in the browser and go with each request.
+// Colleagues therefore do not share them, and a request can carry 1 MiB of them, but a topic for definitions would
+// be one more thing to authorize.
+//
+// Records of __consumer_offsets are decoded by package grouprec, which the coordinators use too, because kmsg lacks
+// most record types of the newer group protocols. MessagePack is read with tinylib/msgp, one value at a time and in
+// place, so its limits on depth and size are those of the other formats.
+//
 // Invariants:
 //
 //  1. A search stops after a bounded number of records, bytes and seconds. It keeps only previews of

@@ -71,7 +71,24 @@ func isTooLarge(offset connect.Position) bool {
 	return size > maxOffsetSize
 }
 
-// storedTable is a definition in an offset. docs/formats/mysql-offset.md specifies the format.
+// storedTable is a definition in an offset.
+//
+// The stored JSON is an array of these tables. Absent fields are false, zero or empty, and unknown fields are
+// ignored. Definitions with more than maxElements array elements are neither written nor read, and an offset that
+// would exceed maxOffsetSize has none.
+//
+//   - database and table are the name. An entry with an empty table holds only the charset of a database.
+//   - file and pos are the position on the offset's origin from which the definition holds. If it is absent or not
+//     after the offset's, the definition holds at the offset.
+//   - uncaptured is set if the table is not captured, but may be renamed to one that is.
+//   - key has the names of the key's columns, and implied_key is set if the table lacks a primary key.
+//   - key_unknown is set if the DDL did not show which key the server chose, so key is one candidate or empty.
+//   - unlogged_key and has_unique apply without a primary key. They say whether table maps omit the key, and
+//     whether there is any unique key.
+//   - unique lists the unique keys, if unique_known is set.
+//   - charset and comment are the table's options. An empty charset, here or in a text column, is not known.
+//   - hashes is MariaDB's number of unique keys in hidden columns, and versioned its system versioning.
+//   - columns has the columns in their order.
 type storedTable struct {
 	Database    string         `json:"database"`
 	Table       string         `json:"table"`
@@ -92,6 +109,8 @@ type storedTable struct {
 	Columns     []storedColumn `json:"columns"`
 }
 
+// storedKey is a unique key. It has a prefix length or zero for each column, and is unnamed if the server derived
+// its name.
 type storedKey struct {
 	Name     string   `json:"name"`
 	Unnamed  bool     `json:"unnamed,omitempty"`
@@ -100,6 +119,14 @@ type storedKey struct {
 	Hash     bool     `json:"hash,omitempty"`
 }
 
+// storedColumn is a column with its attributes.
+//
+//   - type is in upper case, or empty if it is not known.
+//   - length and scale are the numbers after the type, or -1.
+//   - labels are those of an ENUM or SET, each in base64.
+//   - default_kind is text, bits, hex or now, and default is the value in base64.
+//   - visible_row_id is set if the column is named my_row_id but is visible, so that MySQL does not treat it as a
+//     generated key.
 type storedColumn struct {
 	Name          string   `json:"name"`
 	Type          string   `json:"type"`

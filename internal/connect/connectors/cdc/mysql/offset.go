@@ -44,6 +44,18 @@ type partial struct {
 }
 
 // progress is how far a snapshot has come.
+//
+// It is stored as JSON text in snapshot_progress. The key incremental_snapshot_state is JSON text too. The first of
+// its signals (id, type, data) stays there while it is a running blocking snapshot, and its blocking_progress then
+// has the fields of this type.
+//
+// A position in a table (after here; after and max in incremental_snapshot_state) is an array of byte strings in
+// base64. It has the text of each key column, and then <charset>:<bytes> for each of them whose character set is
+// neither Unicode nor latin1.
+//
+// Beside a position, key_order is a fingerprint of the name, type and collation of each key column, as SHOW FULL
+// COLUMNS has them. If it differs, the table starts again, and if done differs, the snapshot does. An absent
+// fingerprint is not checked. A fingerprint is 16 hexadecimal digits of a SHA-256 hash, and is only compared.
 type progress struct {
 	// Database and Table are empty until the schema change events have been emitted.
 	Database string `json:"database,omitempty"`

@@ -44,6 +44,12 @@ type position struct {
 func (p position) reach() lsn { return max(p.commit, p.change, p.last) }
 
 // snapshotPosition is where an initial snapshot is resumed.
+//
+// It is stored in the fields snapshot_*. The key incremental_snapshot_state is JSON text. The first of its signals
+// (id, type, data) stays there while it is a running blocking snapshot, and its blocking_progress then has table,
+// done, row, file and xmin, which mean the same as the fields snapshot_*. Beside after and max, key_order is a
+// fingerprint of the name, type, collation and enum labels of each key column: 16 hexadecimal digits of a SHA-256
+// hash. If it is present and differs, the table starts again.
 type snapshotPosition struct {
 	// table is that of the last emitted row, and complete a checksum of the names of those before it.
 	table    string
