@@ -2,6 +2,9 @@
 // Debezium's transforms for change events. docs/connect/transforms.md lists where their
 // results differ from those of the Java classes.
 //
+// The MongoDB transforms also accept input on which the Java classes often fail: mixed or deeply nested
+// arrays, symbols, and a date as an outbox timestamp. A missing field that add.fields names is omitted.
+//
 // A transform derives a plan from each input schema once, and takes the memory of its
 // results from an Arena. Errors name fields and types but no values, which may be private.
 //

@@ -8,7 +8,7 @@ import (
 )
 
 // Change is a way in which a converter or a transform alters data, as its Java class does. Pipelines
-// depend on these results, so they are reported and are no errors. docs/connect/converters.md lists them.
+// depend on these results, so they are reported and are no errors. Describe has the text of each.
 type Change uint8
 
 // The kinds of Change.

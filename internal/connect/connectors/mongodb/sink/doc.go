@@ -16,6 +16,20 @@
 //  4. A filter compares fields for equality, whatever the record contains, and is never empty.
 //  5. Each write command follows a confirmation that the task owns its partitions.
 //
+// The results differ from those of MongoDB's Java sink 2.0.1 in these cases:
+//
+//   - After a fault of the server, Java skips the batch if errors are tolerated. This sink repeats it.
+//   - Java skips the records after a refused one in an ordered batch. This sink writes them.
+//   - Java groups unordered updates and deletes by kind. This sink keeps their order.
+//   - A repeated insert is an error in Java, and succeeds here.
+//   - An empty filter or _id changes an unrelated document in Java, and makes a bad record here.
+//   - An explicit null in a field with a default becomes the default in Java, and stays null here.
+//   - A field that is renamed to an existing name is dropped in Java, and keeps its name here.
+//   - A projector on nested arrays, on a*.b or on a field named a.b leaves the field in Java, and removes it here.
+//   - The allow list a.** empties the documents of an array in Java, and keeps them here.
+//   - A Qlik column with a dot becomes a nested field in Java, and a plain field here.
+//   - Java ignores or rejects truncatedArrays, and an update without patch or beforeData. This sink applies them.
+//
 // Files:
 //
 //	connector.go     the plugin, and topic overrides
