@@ -75,7 +75,8 @@ type streamJoin[K, L, R any] struct {
 // window and the grace period have passed. Records with a null value are dropped, and a record
 // with a null key has no partner. Both sides may be the same stream.
 //
-// The stores are named as by Java's StreamJoined.withStoreName(name); see docs/streams/joins.md.
+// The stores are named as by Java's StreamJoined.withStoreName(name), so their names and
+// changelogs depend on the kind of join.
 func Join[K, L, R any](name string, left Keyed[K, L], right Keyed[K, R], how JoinKind, w JoinWindow, options ...StoreOption) Stream[K, Pair[L, R]] {
 	b := left.flow.node.Builder()
 	o := unversionedOptions(b, name, options)
