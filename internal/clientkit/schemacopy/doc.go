@@ -4,6 +4,12 @@
 // It stores nothing. A plan is the difference between the two registries, so a copy can be repeated
 // or interrupted at any time. A scope is a subject, a context (":.NAME:") or the registry ("").
 //
+// Versions are read in pages of 500, or one by one if the source lacks GET /schemas. After status 429 a request
+// waits as Retry-After says, for up to 5 minutes. If the target refuses a schema or a setting, the rest is copied,
+// and the copy fails with the names of what is missing. A version that the source has permanently deleted since an
+// earlier copy stays in the target, with a warning if it is live there. IMPORT mode and a read-only mode of the whole
+// source are not copied; a warning says so, and the target's global mode becomes READWRITE.
+//
 // Invariants:
 //
 //  1. The source is only read.

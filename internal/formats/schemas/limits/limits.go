@@ -1,6 +1,6 @@
 // Package limits holds the bounds that all schema formats share, and the
 // helpers that keep error messages short whatever the input.
-// docs/registry/schema-compatibility.md lists the same numbers.
+// docs/registry/schema-compatibility.md states the main ones.
 package limits
 
 import (

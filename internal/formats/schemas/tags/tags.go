@@ -2,8 +2,15 @@
 // and JSON Schema, and the options confluent.message_meta and confluent.field_meta in Protobuf.
 //
 // It works on the text of a schema that package schemas has printed, and does not validate it.
-// Records and fields are named by the paths of Confluent's registry, which are described in
-// docs/registry/metadata.md.
+// Records and fields are named by the paths of Confluent's registry, such as these:
+//
+//	Format       Record                             Field
+//	Avro         shop.Order                         shop.Order.card
+//	Protobuf     Order.Line                         Order.Line.sku
+//	JSON Schema  object, object.lines.array.object  object.card, object.definitions.Line.object.sku, oneof.1.object.card
+//
+// A Protobuf path leaves out the package. The branches of a JSON Schema are numbered in Confluent's
+// order, which is not that of the text.
 //
 // Files:
 //
