@@ -17,7 +17,7 @@ import (
 	"barnabas/internal/protocol/record"
 )
 
-// The limits of a sample. docs/start/produce.md states them.
+// The limits of a sample. docs/start/produce.md summarizes them.
 const (
 	sampleTimeout = 2 * time.Second
 	sampleLeaders = 4
