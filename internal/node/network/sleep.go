@@ -86,7 +86,7 @@ func (s *Server) wake(id uint64) {
 	}
 }
 
-// mayDoze says whether the janitor should send the connection to sleep.
+// mayDozeLocked says whether the janitor should send the connection to sleep.
 func (c *Conn) mayDozeLocked() bool {
 	return c.parked && !c.asleep && c.head == nil && !c.writing && c.memory.Load() == enough
 }

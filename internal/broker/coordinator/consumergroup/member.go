@@ -79,7 +79,7 @@ func (m *Member) advance(epoch int32, state State, assigned, revoking Holding) *
 	})
 }
 
-// sameSubscription compares all that stands in the member's record of type 5.
+// sameMetadata compares all that stands in the member's record of type 5.
 func (m *Member) sameMetadata(o *Member) bool {
 	return equal(m.Instance, o.Instance) && equal(m.Rack, o.Rack) && m.ClientID == o.ClientID && m.ClientHost == o.ClientHost &&
 		m.RebalanceTimeout == o.RebalanceTimeout && slices.Equal(m.Topics, o.Topics) && m.Regex == o.Regex && equal(m.Assignor, o.Assignor) &&
