@@ -7,7 +7,12 @@ import (
 	"barnabas/internal/clientopt"
 )
 
-// The limits of invariant 5, which docs/reference/limits.md states.
+// The limits of invariant 5, from which the bounds in docs/reference/limits.md follow. These peaks of resident
+// memory were measured on Linux with two cores, for zstd and one broker:
+//
+//	Topic, decompressed                             consume  with --last for all records
+//	2,000 records of 500 kB in 1 or 200 partitions  102 MiB  172 MiB
+//	records of 30 MB in 4 partitions                313 MiB  395 MiB
 const (
 	// fetchMemory bounds the decoded records of one broker's response, apart from its last batch. The size of a
 	// response cannot do that, since compressed records may take thousands of times as much.
