@@ -15,8 +15,7 @@ import (
 	"barnabas/test/kit"
 )
 
-// exchange is a request of Confluent's Java client with the response that let it go on. See
-// testdata/java/README.md.
+// exchange is a request of Confluent's Java client with the response that let it go on.
 type exchange struct {
 	place              string // the file, line and scenario
 	method, path, body string
@@ -24,6 +23,21 @@ type exchange struct {
 	response           string
 }
 
+// readExchanges reads a file of testdata/java. These files hold the HTTP requests that KafkaAvroSerializer,
+// KafkaProtobufSerializer, KafkaJsonSchemaSerializer and their deserializers sent to Barnabas's registry, with the
+// responses. The schemas were written for these tests, and docs/reference/tested-clients.md has the version and the
+// results. Each file starts with an empty registry, and has these lines:
+//
+//	# name              A scenario.
+//	## settings         A new serializer writes one record with these settings, and a new deserializer reads it.
+//	                    "url" is a suffix of schema.registry.url.
+//	## setup            Requests that prepare the scenario, as an operator would send them.
+//	METHOD PATH [BODY]  A request. A read is left out if the scenario already has it with the same response.
+//	=> STATUS JSON      The status, and the members that the response must have. Messages and timestamps are left out.
+//
+// Schema texts are compared exactly, because the client parses them and builds its next requests from them. A recorded
+// text is one with which the client is known to work. If a change alters one, try the new text with the Java client
+// before you edit the recording.
 func readExchanges(t *testing.T, format string) (all []exchange) {
 	t.Helper()
 	file := "testdata/java/" + format + ".txt"

@@ -1,6 +1,6 @@
 // Command statements reports statements that do more than one thing in a line. It reads the Go
 // files in and below the given directories, and prints "FILE:LINE:COLUMN: MESSAGE (statements)"
-// for each finding. .ci/lint runs it; CONTRIBUTING.md has the rules.
+// for each finding. .ci/lint runs it; rules.go has the rules.
 package main
 
 import (
