@@ -69,7 +69,7 @@ func newCluster(o Options, report *Report) (*cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &cluster{router: router, view: &kit.Cluster{}, binary: o.Binary, modes: o.Modes, flush: o.Flush, scrub: !o.IgnoreBudget}
+	c := &cluster{router: router, view: &kit.Cluster{}, binary: o.Binary, modes: o.Modes, flush: o.Flush, scrub: !o.IgnoreBudget && o.PowerCuts == 0}
 	if o.Tiered {
 		c.store, err = newStore(o)
 		if err != nil {

@@ -28,6 +28,7 @@
 //	lasting_clock.go        a wall clock that jumps ahead
 //	lasting_addresses.go    nodes on each other's addresses, with stale names
 //	lasting_removal.go      segments removed under running nodes
+//	power_cuts.go           repeated power cuts of all nodes, on slow disks
 //	healthy.go              pauses, busy cores and delay, which must move no leader
 //	losses.go               the nodes' reports of lost records: required, and never false
 //	conflicts.go            partitions that wait because their logs conflict, and the remedy

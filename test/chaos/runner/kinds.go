@@ -78,6 +78,7 @@ func allKinds() []*kind {
 		{name: "eio-disk", effect: losesUnsynced, cards: 1, inject: failDisk},
 		{name: "power-cut", effect: losesUnsynced, cards: 2, inject: cutPower},
 		{name: "power-cut-all", effect: losesUnsynced, allNodes: true, cards: 6, inject: cutAllPower},
+		{name: slowPowerCut, effect: losesUnsynced, allNodes: true, inject: cutAllPowerOnSlowDisks},
 		{name: "wipe", effect: losesSynced, cards: 1, inject: wipe},
 		{name: foreignPartition, effect: losesSynced, manual: true, prepare: chooseSiblings, inject: copySiblingOver},
 		{name: "all-disks-full", lasting: true, effect: stops, allNodes: true, cards: 1, inject: fillAllDisksAcrossRestarts},

@@ -42,6 +42,7 @@ type load struct {
 	ledger    *workload.Ledger // nil without Modes.Unclean
 	queue     *workload.Queue  // nil without share groups
 	replicas  int16
+	speedup   int // divides the pauses of the pipelines
 
 	// These are nil without Modes.Tiered.
 	rereaders []*workload.Rereader
@@ -56,6 +57,7 @@ func newLoad(address string, modes Modes, report *Report) *load {
 	l := &load{address: address, report: report, probes: workload.NewPipeline(address, "probe-", logf),
 		table: &workload.Table{Address: address, Topic: "table"}, churn: &workload.Churn{Address: address}}
 	l.replicas = int16(modes.replicas())
+	l.speedup = 1
 	if modes.Unclean {
 		l.ledger = &workload.Ledger{Address: address, Topic: ledgerTopic}
 	}
@@ -150,14 +152,15 @@ func (l *load) start() {
 			}
 		})
 	}
+	shorten := func(pause time.Duration) time.Duration { return pause / time.Duration(l.speedup) }
 	for _, p := range l.pipelines {
-		client("the producer of "+p.Inputs, func() error { return p.Feed(ctx, 2000, inputPause) })
+		client("the producer of "+p.Inputs, func() error { return p.Feed(ctx, 2000, shorten(inputPause)) })
 		client("the reader of "+p.Outputs, func() error { return p.Follow(ctx) })
 		client("the observer of "+p.Group, func() error { return p.Observe(ctx, observerPause) })
-		client("the committer of "+p.Group, func() error { return p.Count(ctx, observerPause) })
+		client("the committer of "+p.Group, func() error { return p.Count(ctx, shorten(observerPause)) })
 		for i := range 2 {
 			id := fmt.Sprint(p.Group, "-", i)
-			client(id, func() error { return p.Transform(ctx, id, transactionPause) })
+			client(id, func() error { return p.Transform(ctx, id, shorten(transactionPause)) })
 		}
 	}
 	client("the producer of "+l.table.Topic, func() error { return l.table.Write(ctx, tablePause) })
@@ -188,19 +191,22 @@ func (l *load) nextProbe() string {
 	return fmt.Sprint("probe-", l.probed)
 }
 
-// progress returns a check that each pipeline has written an input, committed a transaction
-// and read an output since this call, and that the queue has moved.
+// progress returns a check that each pipeline has written an input, committed a transaction,
+// read an output and committed an offset since this call, and that the queue has moved.
 func (l *load) progress() func(context.Context) error {
-	counts := func(p *workload.Pipeline) [3]int64 { return [3]int64{p.Sent.Load(), p.Committed.Load(), p.Read.Load()} }
-	var before [][3]int64
+	counts := func(p *workload.Pipeline) [4]int64 {
+		return [4]int64{p.Sent.Load(), p.Committed.Load(), p.Read.Load(), p.Counted.Load()}
+	}
+	var before [][4]int64
 	for _, p := range l.pipelines {
 		before = append(before, counts(p))
 	}
 	queueProgress := l.queueProgress()
 	return func(context.Context) error {
 		for i, p := range l.pipelines {
-			if now, was := counts(p), before[i]; now[0] == was[0] || now[1] == was[1] || now[2] == was[2] {
-				return fmt.Errorf("%s has %d new inputs, %d new transactions and %d new outputs", p.Group, now[0]-was[0], now[1]-was[1], now[2]-was[2])
+			if now, was := counts(p), before[i]; now[0] == was[0] || now[1] == was[1] || now[2] == was[2] || now[3] == was[3] {
+				return fmt.Errorf("%s has %d new inputs, %d new transactions, %d new outputs and %d new offsets",
+					p.Group, now[0]-was[0], now[1]-was[1], now[2]-was[2], now[3]-was[3])
 			}
 		}
 		return queueProgress()
@@ -256,8 +262,8 @@ func (l *load) auditPipeline(ctx context.Context, p *workload.Pipeline, dir stri
 	}
 	events := p.History.Events()
 	anomalies := history.Check(events)
-	l.report.checked("%s: %d events, %d acknowledged inputs, %d transactions committed, %d aborted, %d unknown: %d anomalies",
-		p.Inputs, len(events), p.Sent.Load(), p.Committed.Load(), p.Aborted.Load(), p.Unknown.Load(), len(anomalies))
+	l.report.checked("%s: %d events, %d acknowledged inputs, %d committed offsets, %d transactions committed, %d aborted, %d unknown: %d anomalies",
+		p.Inputs, len(events), p.Sent.Load(), p.Counted.Load(), p.Committed.Load(), p.Aborted.Load(), p.Unknown.Load(), len(anomalies))
 	if len(anomalies) == 0 {
 		return nil
 	}

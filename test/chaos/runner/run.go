@@ -30,13 +30,16 @@ type Options struct {
 	Duration time.Duration
 	// Script lists rounds, such as "kill+loss,power-cut-all". "" draws them from the seed.
 	Script string
+	// PowerCuts, unless it is zero, replaces the faults by so many power cuts of all nodes. The
+	// load is then heavier, and the scrub is off.
+	PowerCuts int
 	// Healthy replaces the faults by a strain that must move no leader: "pauses", "busy" or "delay".
 	// It lasts for Duration, and implies DefaultTimeouts.
 	Healthy string
 	// Skip has patterns of kinds that are not drawn, such as "flip-*".
 	Skip []string
 	Modes
-	// Flush sets flush.messages=1 for all topics, which widens the fault budget.
+	// Flush sets log.flush.interval.messages=1 on the brokers, which widens the fault budget.
 	Flush bool
 	// IgnoreBudget allows a Script to lose records, which tests the checks.
 	IgnoreBudget bool
@@ -81,6 +84,12 @@ func Run(ctx context.Context, o Options) (_ *Report, err error) {
 	if err := errors.Join(o.check(), checkSteppedClock(o)); err != nil {
 		return nil, err
 	}
+	if o.PowerCuts > 0 {
+		if o.Script != "" || o.Healthy != "" {
+			return nil, errors.New("-power-cuts excludes -script and -healthy")
+		}
+		o.Script = powerCutScript(o.PowerCuts)
+	}
 	plan := drawRounds
 	if o.Script != "" {
 		plan = scriptedRounds
@@ -105,7 +114,7 @@ func Run(ctx context.Context, o Options) (_ *Report, err error) {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, r.close()) }()
-	if err := r.begin(ctx); err != nil {
+	if err := r.begin(ctx, o); err != nil {
 		return nil, fmt.Errorf("starting the cluster: %w", err)
 	}
 	err = r.play(ctx, o, rounds)
@@ -130,8 +139,11 @@ func Run(ctx context.Context, o Options) (_ *Report, err error) {
 }
 
 // begin starts the nodes and the clients, and waits until all of them work.
-func (r *run) begin(ctx context.Context) error {
+func (r *run) begin(ctx context.Context, o Options) error {
 	r.load = newLoad(r.view.Bootstrap(), r.modes, r.report)
+	if o.PowerCuts > 0 {
+		r.load.speedup = powerCutSpeedup
+	}
 	if err := r.eachNode((*node).start); err != nil {
 		return err
 	}

@@ -35,7 +35,7 @@ func TestSeedDecidesTheRounds(t *testing.T) {
 }
 
 func TestEveryKindIsDrawnEarly(t *testing.T) {
-	onlyScripted := []string{"all-disks-full-running", "hung-disk-kill", foreignPartition}
+	onlyScripted := []string{"all-disks-full-running", "hung-disk-kill", foreignPartition, slowPowerCut}
 	for seed := range uint64(20) {
 		missing := slices.DeleteFunc(Kinds(), func(name string) bool { return slices.Contains(onlyScripted, name) })
 		for _, r := range draw(t, Options{Seed: seed, Flush: true, Modes: Modes{Relays: true, Tiered: true, Lasting: true}}, 75) {

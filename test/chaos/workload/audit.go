@@ -110,6 +110,8 @@ func (w *Pipeline) Count(ctx context.Context, pause time.Duration) error {
 		offsets.AddOffset(at.Topic, at.Index, at.Offset, -1)
 		if err := kadm.NewClient(cl).CommitAllOffsets(ctx, group, offsets); err != nil {
 			e.Outcome = history.Unknown
+		} else {
+			w.Counted.Add(1)
 		}
 		e.Ended = w.now()
 		w.History.Add(e)

@@ -36,6 +36,7 @@ type Pipeline struct {
 	Sent     atomic.Int64 // inputs that were acknowledged
 	Consumed atomic.Int64 // inputs in committed transactions
 	Read     atomic.Int64 // outputs that Follow has read
+	Counted  atomic.Int64 // offsets that Count has committed
 	// Transactions, by how they ended.
 	Committed, Aborted, Unknown atomic.Int64
 }

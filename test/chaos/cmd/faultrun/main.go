@@ -33,12 +33,13 @@ func main() {
 	flag.Uint64Var(&o.Seed, "seed", 1, "seed of the faults")
 	flag.DurationVar(&o.Duration, "duration", time.Minute, "for how long faults are drawn")
 	flag.StringVar(&o.Script, "script", "", "rounds to run instead, such as kill+loss,power-cut-all; the kinds are "+strings.Join(runner.Kinds(), ", "))
+	flag.IntVar(&o.PowerCuts, "power-cuts", 0, "instead of other faults, so many power cuts of all nodes, on slow disks and under a heavier load")
 	flag.StringVar(&o.Healthy, "healthy", "", "instead of faults, a strain that must move no leader: pauses, busy or delay; implies -default-timeouts")
 	flag.Func("skip", "`kinds` that are not drawn, such as wipe,flip-*", func(list string) error {
 		o.Skip = append(o.Skip, strings.Split(list, ",")...)
 		return nil
 	})
-	flag.BoolVar(&o.Flush, "flush", true, "set flush.messages=1; without it, one node at a time loses power")
+	flag.BoolVar(&o.Flush, "flush", true, "set log.flush.interval.messages=1; without it, one node at a time loses power")
 	flag.BoolVar(&o.IgnoreBudget, "ignore-budget", false, "allow a script that loses records, to test the checks")
 	flag.DurationVar(&o.WritableWithin, "writable-within", 0, "how soon after healing the cluster must accept writes (default: 15s, or 45s with -default-timeouts)")
 	flag.IntVar(&o.Replicas, "replicas", 3, "replicas of each partition, 2 or 3")
