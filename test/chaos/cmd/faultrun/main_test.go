@@ -66,6 +66,16 @@ func TestPlantedLossIsFound(t *testing.T) {
 	}
 }
 
+// The cuts of -power-cuts take unsynced records and offsets, and the checks see both.
+func TestPlantedLossOnSlowDisksIsFound(t *testing.T) {
+	out := faultrun(t, exitFindings, "-seed", "1", "-power-cuts", "1", "-flush=false", "-ignore-budget")
+	for _, anomaly := range []string{"lost", "inconsistent offsets"} {
+		if !strings.Contains(out, "FINDING: "+anomaly+": ") {
+			t.Errorf("the anomaly %q is not reported", anomaly)
+		}
+	}
+}
+
 func TestBadScriptsAreRefused(t *testing.T) {
 	for want, args := range map[string][]string{
 		"unknown kind":           {"-script", "earthquake"},
@@ -74,6 +84,7 @@ func TestBadScriptsAreRefused(t *testing.T) {
 		"needs -tiered":          {"-script", "bucket-hang"},
 		"round to itself":        {"-script", "hung-disk+loss"},
 		"pauses, busy or delay":  {"-healthy", "earthquake"},
+		"excludes -script":       {"-power-cuts", "1", "-script", "kill"},
 		"2 or 3 replicas":        {"-replicas", "1"},
 		"no kind of fault":       {"-skip", "earthquake"},
 	} {
