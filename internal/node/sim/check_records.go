@@ -259,14 +259,26 @@ func (c *recordChecker) noteRecovery(p *process) {
 	p.lostBytes = false
 }
 
+// batchAcknowledged is the name under which the successful responses to acks=all are counted.
+const batchAcknowledged = "acks=all batch acknowledged"
+
 // acknowledged checks a response to acks=all. The other invariants keep what is committed.
 func (c *recordChecker) acknowledged(number int32, base kafka.Offset, b record.Batch) {
-	c.w.counts["acks=all batch acknowledged"]++
+	c.w.counts[batchAcknowledged]++
 	h := c.partitions[number]
 	if h.forked {
 		return
 	}
 	if !h.hasCommitted(base, entryOf(b).content) {
 		c.w.fail(AckedIsCommitted, "%s: a batch was acknowledged at offset %d, where it is not committed; the history ends at %d", h.name, base, h.committed.end())
+	}
+}
+
+// markerAcknowledged checks a response to WriteTxnMarkers, after which a coordinator never sends the marker again.
+func (c *recordChecker) markerAcknowledged(number int32, epoch kafka.ProducerEpoch) {
+	h := c.partitions[number]
+	isMarker := func(e entry) bool { return h.contents[e].control && h.contents[e].producerEpoch == epoch }
+	if !slices.ContainsFunc(h.committed, isMarker) {
+		c.w.fail(AckedIsCommitted, "%s: the marker of producer epoch %d was acknowledged, and is not committed", h.name, epoch)
 	}
 }

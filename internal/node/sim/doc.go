@@ -28,6 +28,7 @@
 //	remote_storage.go  the store and the topic __remote_log_metadata, and their faults
 //	remote_topic.go    a broker's client of that topic
 //	faults.go          crashes, freezes, cuts, administrative changes, the fault budget
+//	power_cuts.go      power cuts of all nodes at one instant
 //	damage.go          flipped bits and lost files of the metadata log
 //	lost_disk.go       emptied disks, removed directories, restored backups; their budget
 //	refusal.go         live brokers that refuse connections

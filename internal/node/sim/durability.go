@@ -10,7 +10,8 @@ import (
 
 // A missing sync shows only if the power is cut before the next one. So the checkers also look
 // at what a power cut would leave, on a copy of the disk. That is slow, so they do it for the
-// first batches after a log was opened or truncated, and then for a sample.
+// first batches after a log was opened or truncated, and then for a sample. Runs with
+// Scenario.PowerCuts check every batch.
 const (
 	closelyWatched = 3
 	sampleInterval = 40
@@ -19,7 +20,8 @@ const (
 // checkDurable checks a batch that a node has promised to be synced.
 func (n *node) checkDurable(directory string, m *mirror, e entry) {
 	m.promises++
-	if (m.promises > closelyWatched && m.promises%sampleInterval != 0) || e.next <= m.start {
+	sampled := n.w.PowerCuts || m.promises <= closelyWatched || m.promises%sampleInterval == 0
+	if !sampled || e.next <= m.start {
 		return
 	}
 	disk := n.disk.Crash()

@@ -35,6 +35,9 @@ func (w *world) injectFaults() {
 	if w.DoubleFailovers {
 		faults = append(faults, w.failOverTwice, w.failOverTwice, w.failOverTwice)
 	}
+	if w.PowerCuts {
+		faults = slices.Concat(faults, slices.Repeat([]func(){w.cutAllPower}, len(faults)))
+	}
 	if w.Tiering.Enabled {
 		faults = append(faults, w.remote.failStore, w.remote.failTopic)
 	}

@@ -135,7 +135,7 @@ func (n *node) configure() {
 		"log.flush.offset.checkpoint.interval.ms=2000", "log.flush.start.offset.checkpoint.interval.ms=2500",
 		"log.initial.task.delay.ms=500", "log.retention.check.interval.ms=1000", "log.segment.delete.delay.ms=1000", "barnabas.scrub.interval.ms=2000",
 		"leader.imbalance.check.interval.seconds=5", fmt.Sprint("auto.leader.rebalance.enable=", w.Rebalance),
-	}, w.timeoutKeys(), w.tieringKeys())})
+	}, w.timeoutKeys(), w.tieringKeys(), w.flushKeys())})
 	w.must(err)
 }
 
@@ -151,6 +151,14 @@ func (w *world) timeoutKeys() []string {
 		"broker.heartbeat.interval.ms=400", "broker.session.timeout.ms=2000",
 		"replica.lag.time.max.ms=1000", "replica.fetch.wait.max.ms=250", "replica.socket.timeout.ms=1000", "replica.fetch.backoff.ms=300",
 	}
+}
+
+// flushKeys is the one setting with which an operator makes a cluster survive power cuts.
+func (w *world) flushKeys() []string {
+	if !w.PowerCuts {
+		return nil
+	}
+	return []string{"log.flush.interval.messages=1"}
 }
 
 // tieringKeys turns tiered storage on. The store that the keys name is never opened.
@@ -237,7 +245,7 @@ func (w *world) createTopic() {
 		set("retention.ms", cmp.Or(tiering.Retention.Milliseconds(), -1))
 		set("retention.bytes", cmp.Or(tiering.RetentionBytes, -1))
 	}
-	if w.FlushEach {
+	if w.FlushEach && !w.PowerCuts {
 		set("flush.messages", 1)
 	}
 	if w.UncleanElections {

@@ -54,6 +54,9 @@ type Scenario struct {
 	DivergedCopies bool
 	// DoubleFailovers replaces a leader twice, so that two brokers miss the second election.
 	DoubleFailovers bool
+	// PowerCuts cuts the power of all nodes at once. It needs FlushEach, which the brokers' own
+	// log.flush.interval.messages=1 then provides instead of a setting of the topic.
+	PowerCuts bool
 	// FalseRefusals makes the addresses of live brokers refuse connections for a while.
 	FalseRefusals    bool
 	UncleanElections bool // unclean.leader.election.enable
@@ -101,7 +104,7 @@ type Lasting struct {
 
 	SegmentBytes int
 	Retention    time.Duration // retention.ms, unless it is zero
-	// Compacted makes the topic compacted, and adds keys, tombstones and transactions.
+	// Compacted makes the topic compacted, and adds keys, tombstones and transactions. It needs no Fault.
 	Compacted bool
 
 	// AllBrokers fills all disks instead of one. DeleteRecords frees them instead of retention.ms.
@@ -195,6 +198,22 @@ func NewRefusalScenario(seed uint64) Scenario {
 	s.FalseRefusals = true
 	s.UncleanElections = r.IntN(4) > 0
 	s.WithoutELR = s.UncleanElections && r.IntN(3) == 0
+	return s
+}
+
+// NewPowerCutScenario draws a scenario in which all nodes lose power at once, again and again. Odd
+// seeds have a compacted topic with transactions, as the coordinators' topics are.
+func NewPowerCutScenario(seed uint64) Scenario {
+	s := NewScenario(seed)
+	s.PowerCuts = true
+	s.FlushEach = true
+	s.Stall = 0.03 // some syncs take longer than replication
+	s.Duration = 30 * time.Second
+	if seed%2 == 1 {
+		s.Lasting.Compacted = true
+		s.Retention = false
+		s.Reassignments = false
+	}
 	return s
 }
 

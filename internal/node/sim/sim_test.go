@@ -38,6 +38,9 @@ const pauseGateSeeds = 6
 // rackGateSeeds take about two seconds of CPU.
 const rackGateSeeds = 4
 
+// powerCutGateSeeds have about forty cuts, and take about two seconds of CPU.
+const powerCutGateSeeds = 6
+
 // check runs one scenario and reports a violation with the command that replays it in the named test.
 func check(t *testing.T, test string, s Scenario, trace io.Writer) Result {
 	t.Helper()
@@ -53,6 +56,13 @@ func TestSeeds(t *testing.T) {
 		"acks=all batch acknowledged", "quorum leader", "partition leader", "message lost", "message cut off", "request duplicated",
 		"kill", "power cut", "crash in a disk operation", "clean stop", "freeze", "broker recovered", "voter added", "voter removed",
 		"snapshot loaded by a running node", "metadata log truncated", "replica truncated", "replica reopened with less", "follower out of range",
+	)
+}
+
+// With log.flush.interval.messages=1 alone, a power cut of all nodes loses nothing that was acknowledged.
+func TestPowerCuts(t *testing.T) {
+	runSeeds(t, NewPowerCutScenario, powerCutGateSeeds,
+		"power cut of all nodes", "power cut after an acknowledgement", "replica reopened with less", "transaction ended",
 	)
 }
 

@@ -77,6 +77,7 @@ func (t *transactor) end() {
 		if resp.(*kmsg.WriteTxnMarkersResponse).Markers[0].Topics[0].Partitions[0].ErrorCode != 0 {
 			return false
 		}
+		t.w.records.markerAcknowledged(t.partition, t.epoch+1)
 		t.w.counts["transaction ended"]++
 		t.epoch++
 		t.sequence = 0

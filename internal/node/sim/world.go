@@ -58,14 +58,15 @@ type world struct {
 	// onMessage, if not nil, is given the size of each request and response.
 	onMessage func(port, bytes int)
 
-	nodes     []*node // by id - 1
-	cuts      map[link]int
-	faulty    bool // faults are being injected
-	producers []*producer
-	metadata  *metadataChecker
-	records   *recordChecker
-	elections *electionChecker
-	acks      *ackChecker
+	nodes       []*node // by id - 1
+	cuts        map[link]int
+	faulty      bool // faults are being injected
+	producers   []*producer
+	transactors []*transactor // only with a compacted topic
+	metadata    *metadataChecker
+	records     *recordChecker
+	elections   *electionChecker
+	acks        *ackChecker
 
 	coroutines map[*coroutine]bool // that have begun and not ended
 	running    *coroutine
@@ -75,9 +76,8 @@ type world struct {
 	consumers []*consumer
 
 	// The following fields are used only with lasting faults.
-	transactors []*transactor
-	padding     int  // bytes that producers add to each record
-	freeing     bool // the remedy of full disks has begun
+	padding int  // bytes that producers add to each record
+	freeing bool // the remedy of full disks has begun
 }
 
 // Run simulates a scenario: it forms the cluster, injects faults under load, ends them, and

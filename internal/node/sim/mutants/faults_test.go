@@ -167,16 +167,6 @@ var mutants = []mutant{
 		"case PLANTED && code == kafka.ErrNotLeaderOrFollower:\ncase code != kafka.ErrNone:\na.refuse(code)",
 	},
 	{
-		"a leader counts what it has not synced", 27, "broker/replica/partition.go",
-		"\tif r.settings.flushEach {",
-		"if !PLANTED && r.settings.flushEach {",
-	},
-	{
-		"a follower reports what it has not synced", 1, "broker/replica/follower.go",
-		"if r.settings.flushEach && p.flushedOffset() < snap.LogEnd() {",
-		"if !PLANTED && r.settings.flushEach && p.flushedOffset() < snap.LogEnd() {",
-	},
-	{
 		"a follower takes its log end for the high watermark", 1, "broker/replica/follower.go",
 		"p.raiseHighWatermarkLocked(r, min(in.HighWatermark, r.log.LogEnd()), e)",
 		"if PLANTED { in.HighWatermark = r.log.LogEnd() }\np.raiseHighWatermarkLocked(r, min(in.HighWatermark, r.log.LogEnd()), e)",

@@ -40,6 +40,7 @@ type suite struct {
 // model: coordinators, repairs of compacted logs, and most of DeleteRecords and of changes to tiering.
 var suites = []suite{
 	{pkg: "node/sim", test: "TestSeeds", mutants: mutants},
+	{pkg: "node/sim", test: "TestPowerCuts", mutants: powerCutMutants},
 	{pkg: "node/sim", test: "TestLostDisks", mutants: lostDiskMutants},
 	{pkg: "node/sim", test: "TestTornCopies", mutants: repairMutants},
 	{pkg: "node/sim", test: "TestDivergedCopies", mutants: divergedMutants},
