@@ -39,7 +39,7 @@
 //	os_other.go  the same by slower means
 //	fsync_darwin.go  the sync that reaches the medium on macOS; fsync_other.go elsewhere
 //	attribute_unix.go  extended attributes; attribute_other.go where there are none
-//	stamp_linux.go  Info.Stamp; stamp_other.go where there is none
+//	stamp_linux.go  Info.Stamp and Info.Trimmed; stamp_other.go where they are unknown
 //	volume.go    Volume: one sync for a whole file system
 //	volume_linux.go  the same with syncfs
 //	uncached.go  Uncached: reads that bypass the page cache

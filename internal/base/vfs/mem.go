@@ -162,7 +162,7 @@ func (m *Mem) Stat(path string) (Info, error) {
 		return Info{Mode: n.mode}, nil
 	}
 	stamp := 1 + uint64(crc32.ChecksumIEEE(n.file.bytes)) // the same in what Crash returns
-	return Info{Size: int64(len(n.file.bytes)), ModTime: n.file.modTime, Mode: n.mode, Stamp: stamp}, nil
+	return Info{Size: int64(len(n.file.bytes)), ModTime: n.file.modTime, Mode: n.mode, Stamp: stamp, Trimmed: n.file.reserved <= int64(len(n.file.bytes))}, nil
 }
 
 // ReadDir implements FS.

@@ -83,7 +83,7 @@ func (o *OS) Stat(path string) (Info, error) {
 	if err != nil {
 		return Info{}, err
 	}
-	return Info{Size: i.Size(), ModTime: i.ModTime(), Mode: i.Mode(), Stamp: stampOf(i)}, nil
+	return Info{Size: i.Size(), ModTime: i.ModTime(), Mode: i.Mode(), Stamp: stampOf(i), Trimmed: isTrimmed(i)}, nil
 }
 
 // ReadDir implements FS.

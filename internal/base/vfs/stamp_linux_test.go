@@ -1,6 +1,7 @@
 package vfs
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -48,5 +49,36 @@ func TestAStampShowsEveryChangeOfAFile(t *testing.T) {
 	check(fsys.Rename(path+".new", path))
 	if stamp(path) == second {
 		t.Error("another file has the same stamp")
+	}
+}
+
+func TestAFileWithReservedBlocksIsNotTrimmed(t *testing.T) {
+	for name, fsys := range map[string]FS{"os": NewOS(nil), "mem": NewMem(nil)} {
+		t.Run(name, func(t *testing.T) {
+			check := func(err error) {
+				t.Helper()
+				if err != nil {
+					t.Fatal(err)
+				}
+			}
+			path := filepath.Join(t.TempDir(), "file")
+			check(fsys.MkdirAll(filepath.Dir(path)))
+			check(WriteFile(fsys, path, []byte("one")))
+			before, err := fsys.Stat(path)
+			check(err)
+			f, err := fsys.Open(path, ReadWrite)
+			check(err)
+			err = f.Preallocate(0, 1<<20)
+			check(f.Close())
+			if errors.Is(err, ErrUnsupported) || !before.Trimmed {
+				t.Skip("the file system reserves nothing, or has large blocks")
+			}
+			check(err)
+			after, err := fsys.Stat(path)
+			check(err)
+			if after.Trimmed {
+				t.Error("the reserved blocks do not show")
+			}
+		})
 	}
 }

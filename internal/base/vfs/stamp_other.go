@@ -5,3 +5,5 @@ package vfs
 import "io/fs"
 
 func stampOf(fs.FileInfo) uint64 { return 0 }
+
+func isTrimmed(fs.FileInfo) bool { return false }

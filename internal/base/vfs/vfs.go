@@ -34,6 +34,8 @@ type Info struct {
 	// Stamp changes when a program changes the file's bytes or puts another file in its place, unless
 	// that is within a clock tick of the last change. It outlasts a reboot, and is 0 if it is unknown.
 	Stamp uint64
+	// Trimmed says that no blocks are reserved beyond Size. It is false if that is unknown.
+	Trimmed bool
 }
 
 // Entry is one name in a directory.

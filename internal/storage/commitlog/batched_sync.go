@@ -8,8 +8,9 @@ import (
 )
 
 // An owner of many logs can replace their syncs with two syncs of the volume (vfs.Volume). It
-// calls a step on every log, syncs the volume, and repeats that: the first step writes files, the
-// second renames them over the old ones, and the third relies on both being durable.
+// calls a step on every log, syncs the volume, and repeats that: the first step writes temporary files,
+// the second renames them and writes the files that recovery can rebuild, and the third relies on all
+// of that being durable.
 
 // SyncSteps is the number of steps of StepTopicID and StepClose.
 const SyncSteps = 3
@@ -86,37 +87,49 @@ func (l *Log) closeStep(volume vfs.Volume, step int) error {
 	}
 	switch step {
 	case 0:
-		return l.writeUnsynced()
+		return l.stageEpochs()
 	case 1:
-		return l.completeFiles()
+		return l.completeFiles(volume)
 	}
-	return l.confirmRecords(volume)
+	l.recoveryPoint = max(l.recoveryPoint, l.end)
+	l.dirty = false
+	return nil
 }
 
-// epochsChanged reports whether the epoch file differs from the history.
-func (l *Log) epochsChanged() bool { return l.epochsDirty || l.newEpochs }
+// closeWritesEpochs reports whether a close in steps replaces the epoch file. An epoch without batches is no
+// reason for that, because Open drops it, and so does Apache Kafka.
+func (l *Log) closeWritesEpochs() bool { return l.epochsDirty || l.OwesEpochs(l.end) }
 
-// writeUnsynced finishes the active segment, and writes the epochs to a temporary file.
-func (l *Log) writeUnsynced() error {
-	defer l.active().dropFiles()
+// stageEpochs writes the epochs to a temporary file. Even the first version of the file must be durable
+// before it gets its name, because Apache Kafka takes the log directory offline if it is torn.
+//
+// All other files wait for the next step, so that the first sync has no directory or inode to write
+// for a log whose epochs are unchanged.
+func (l *Log) stageEpochs() error {
 	if err := l.writeOwed(); err != nil {
 		return err
 	}
-	if err := l.act.finish(l.env, l.dir, l.active()); err != nil {
-		return err
-	}
-	if !l.epochsChanged() {
+	if !l.closeWritesEpochs() {
 		return nil
 	}
 	return writeFile(l.env.FS, joinPath(l.dir, epochFileName+".tmp"), l.epochs.encode(), unsynced)
 }
 
-// completeFiles puts the epoch file in place, and then writes the producer snapshot, in the order of
-// takeEndSnapshot. It summarizes the log at once, so that the stamps of the two files are those of the
-// bytes in memory, and they need not be read back (invariant 18).
-func (l *Log) completeFiles() error {
+// completeFiles finishes the active segment, puts the epoch file in place, and then writes the producer
+// snapshot, in the order of takeEndSnapshot. It summarizes the log at once, so that the stamps of the files
+// are those of the bytes in memory, and they need not be read back (invariant 18).
+func (l *Log) completeFiles(volume vfs.Volume) error {
+	l.active().dropFiles() // the summary must describe the files that have the names
+	defer l.active().dropFiles()
+	if err := l.act.finish(l.env, l.dir, l.active()); err != nil {
+		return err
+	}
+	if err := l.confirmRecords(volume); err != nil {
+		return err
+	}
 	files := l.summarizedFiles()
-	if l.epochsChanged() {
+	files.finished = l
+	if l.closeWritesEpochs() {
 		path := joinPath(l.dir, epochFileName)
 		if err := l.env.FS.Rename(path+".tmp", path); err != nil {
 			return err
@@ -135,17 +148,15 @@ func (l *Log) completeFiles() error {
 	return nil
 }
 
-// confirmRecords raises the recovery point to the log end. The records are on the disk, but only their
-// own files report a write-back that failed before the volume was opened.
+// confirmRecords checks the segments that the first sync of the volume has written. Only their own files
+// report a write-back that failed before the volume was opened. The recovery point stays, because the indexes
+// and the epoch file are durable only after the second sync.
 func (l *Log) confirmRecords(volume vfs.Volume) error {
-	if f, ok := l.BeginFlush(l.end); ok {
-		f.newNames = false
-		f.volume = volume
-		if err := f.Sync(); err != nil {
-			return err
-		}
-		l.EndFlush(f)
+	f, ok := l.BeginFlush(l.end)
+	if !ok {
+		return nil
 	}
-	l.dirty = false
-	return nil
+	f.newNames = false
+	f.volume = volume
+	return f.Sync()
 }

@@ -56,6 +56,10 @@
 //     offsets before the owner has dismissed the gap.
 //  18. A summary takes the place of files only while each has the stamp that it had before it was read,
 //     or right after it was written. Open then returns the same log and report as without the summary.
+//     There is one exception: a close in steps takes the last index entry and the first timestamp from
+//     memory if the files have the expected sizes, even if another program has changed those bytes.
+//  19. A close in steps gives the epoch file its name only after its bytes are durable. It may leave the file
+//     as it is if only epochs without batches differ.
 //
 // An idle log costs no descriptor and three objects that the garbage collector
 // looks at: Log, Snapshot and one segment.

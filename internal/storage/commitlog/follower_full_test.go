@@ -48,7 +48,7 @@ func TestFetchedAbortOnAFullDisk(t *testing.T) {
 
 // An operator stops a broker whose disk is full, and turns the machine off.
 func TestCloseOnAFullDiskSyncsTheRecords(t *testing.T) {
-	for name, closeLog := range map[string]func(*Log) error{"at once": (*Log).Close, "in steps": func(l *Log) error { return stepClose(l, 0) }} {
+	for name, closeLog := range map[string]func(*Log) error{"at once": (*Log).Close, "in steps": closeInSteps} {
 		t.Run(name, func(t *testing.T) {
 			fx := newFixture(t)
 			fx.fill(3, 100)

@@ -43,11 +43,12 @@ type Log struct {
 	flushing      kafka.Offset // the highest offset that a flush was begun for
 	newEpochsFrom kafka.Offset // see newEpochs
 
-	swap        *Replacement   // cleaned segments that are being put in place
-	failed      error          // why the log takes no more calls
-	unwrittenID *unwrittenID   // nil once partition.metadata is durable
-	changeWord  *atomic.Uint64 // of ReportChanges; nil: nobody watches
-	summary     Summary        // of the files as Open found them, or as StepClose left them
+	swap         *Replacement   // cleaned segments that are being put in place
+	failed       error          // why the log takes no more calls
+	unwrittenID  *unwrittenID   // nil once partition.metadata is durable
+	changeWord   *atomic.Uint64 // of ReportChanges; nil: nobody watches
+	summary      Summary        // of the files as Open found them, or as StepClose left them
+	recoveredEnd *stampedBatch  // the last batch that recovery has read, or nil
 
 	// The fields of one byte are adjacent, which keeps a Log within 512 bytes.
 	changeBit   uint8

@@ -25,7 +25,7 @@ func Open(o Options) (*Log, OpenReport, error) {
 	if !o.TopicID.IsZero() {
 		l.unwrittenID = &unwrittenID{id: o.TopicID}
 	}
-	ld := loader{Log: l, verdict: sv.verdict, o: sv.o, report: sv.report, names: sv.names, tiered: sv.tiered, summary: &sv.summary}
+	ld := loader{Log: l, verdict: sv.verdict, o: sv.o, report: sv.report, names: sv.names, tiered: sv.tiered, lastFile: sv.lastFile, summary: &sv.summary}
 	if err == nil {
 		err = ld.apply(sv)
 	}
@@ -56,6 +56,7 @@ type loader struct {
 	report   OpenReport
 	names    map[string]bool // files in the folder
 	tiered   *tieredOpening
+	lastFile segmentFile
 	summary  *summary // of the files as the survey found them
 	progress Progress
 	learning epochLearning

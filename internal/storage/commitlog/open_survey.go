@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"barnabas/internal/base/vfs"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
 )
@@ -26,6 +27,7 @@ type survey struct {
 	orphans   []kafka.Offset // base offsets of indexes without a segment
 	epochs    epochs         // of the file
 	tiered    *tieredOpening // nil unless the log may start below its first segment
+	lastFile  segmentFile    // of the last segment
 	// placeholder, if not nil, is the empty segment to create for lost first ones.
 	placeholder *segment
 	// summary, unless it is zero, takes the place of the files that it describes.
@@ -33,6 +35,12 @@ type survey struct {
 	encoded Summary
 
 	verdict verdict
+}
+
+// segmentFile is the inode of a segment's log file, from before Open has read it.
+type segmentFile struct {
+	segment *segment
+	info    vfs.Info
 }
 
 // verdict is what the survey concludes. OpenReport.Mismatch has its reason.
@@ -122,6 +130,7 @@ func (sv *survey) addSegment(base kafka.Offset, name string) error {
 		return fmt.Errorf("segment %d has %d bytes, more than %d", base, info.Size, maxSegmentBytes)
 	}
 	s.size = info.Size
+	sv.lastFile = segmentFile{segment: s, info: info}
 	s.hasTxnIndex.Store(sv.names[fileName(base, txnIndexSuffix)])
 	if !sv.names[fileName(base, indexSuffix)] {
 		s.indexEntries.Store(0) // a file of that name is garbage

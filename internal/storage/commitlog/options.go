@@ -91,7 +91,8 @@ type Options struct {
 	// Closed, if not zero, is the last batch that the log had when it was closed.
 	Closed record.Identity
 	// Summarize makes Open of a Clean log use Summary in place of the files, if they are unchanged since,
-	// and otherwise make a new one. The log keeps it for Log.Summarize.
+	// and otherwise make a new one. The log keeps it for Log.Summarize. Any log keeps a Summary that has
+	// only the topic id (Summary.ReadTopicID).
 	Summarize bool
 	Summary   Summary
 	// Committed, if not 0, is the end of the batch that OpenReport.Committed is to identify.

@@ -129,7 +129,8 @@ func (ld *loader) producersAt(base kafka.Offset) error {
 // recovered is a segment while its indexes are made anew.
 type recovered struct {
 	act     active
-	aborted []byte // the transaction index
+	aborted []byte        // the transaction index
+	last    record.Header // of the last good batch
 }
 
 // recoverSegment scans segment i and makes its indexes anew. What it learns of
@@ -200,7 +201,7 @@ func (ld *loader) gapBehind(i int, v *verifier) (*Cut, error) {
 }
 
 // finishRecovered writes the indexes. A segment that takes appends again is cut to
-// its good bytes, even if it has no others: blocks may be reserved behind them.
+// its good bytes, even if it has no others, if blocks may be reserved behind them.
 // Of one in the middle of the log no byte is touched.
 func (ld *loader) finishRecovered(i int, r recovered, cut *Cut, end kafka.Offset) error {
 	s, a := ld.segments[i], &r.act
@@ -208,8 +209,14 @@ func (ld *loader) finishRecovered(i int, r recovered, cut *Cut, end kafka.Offset
 		return err
 	}
 	ends := cut != nil || i == len(ld.segments)-1
+	whole := cut == nil && s == ld.lastFile.segment && s.size == a.size
+	if whole && len(ld.report.Damages) == 0 && r.last.Magic >= record.MagicV2 {
+		ld.recoveredEnd = &stampedBatch{stamp: ld.lastFile.info.Stamp, batch: r.last.Identity()}
+	}
+	// Even a truncation that removes nothing makes ext4 write the file's last block again.
+	exact := whole && ld.lastFile.info.Trimmed
 	// Whatever fills the disk would take the blocks of ReserveAhead before they are reserved again.
-	trims := ends && (cut != nil || ld.o.Config.ReserveAhead == 0)
+	trims := cut != nil || (ends && !exact && ld.o.Config.ReserveAhead == 0)
 	a.reserved = a.size
 	if trims {
 		a.reserved = a.size + 1
@@ -291,6 +298,7 @@ func (ld *loader) scan(i int, v *verifier, r *recovered) (*Cut, error) {
 
 // learn takes over what a good batch says.
 func (ld *loader) learn(i int, r *recovered, h *record.Header, marker *record.EndTxnMarker) {
+	r.last = *h
 	ld.report.BytesScanned += int64(h.Size)
 	ld.progress.BytesDone += int64(h.Size)
 	ld.tellProgress()

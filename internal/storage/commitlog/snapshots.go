@@ -1,6 +1,7 @@
 package commitlog
 
 import (
+	"bytes"
 	"errors"
 	"io/fs"
 	"slices"
@@ -42,7 +43,7 @@ func (l *Log) takeSnapshot(mode syncMode) error {
 	return err
 }
 
-// writeSnapshot is takeSnapshot, and returns what it has written.
+// writeSnapshot is takeSnapshot, and returns the content of the file, or nil if none was due.
 func (l *Log) writeSnapshot(mode syncMode) ([]byte, error) {
 	ps := &l.producers
 	if ps.MapEnd <= ps.SnapshotEnd {
@@ -50,6 +51,11 @@ func (l *Log) writeSnapshot(mode syncMode) ([]byte, error) {
 	}
 	data := ps.EncodeSnapshot()
 	path := filePath(l.dir, ps.MapEnd, snapshotSuffix)
+	// Recovery leaves the snapshot of the last clean stop, which a log without later batches would only repeat.
+	if mode == unsynced && l.snapshots.has(ps.MapEnd) && fileHas(l.env.FS, path, data) {
+		ps.SnapshotEnd = ps.MapEnd
+		return data, nil
+	}
 	if err := writeFile(l.env.FS, path, data, mode); err != nil {
 		if vfs.IsFull(err) {
 			_ = l.env.FS.Remove(path) // Open removes what it cannot read
@@ -74,6 +80,12 @@ func (l *Log) takeEndSnapshot() error {
 		}
 	}
 	return l.oweSnapshotIfFull(l.takeSnapshot(synced))
+}
+
+// fileHas reports whether a file can be read and has exactly these bytes.
+func fileHas(fsys vfs.FS, path string, data []byte) bool {
+	stored, err := vfs.ReadFile(fsys, path)
+	return err == nil && bytes.Equal(stored, data)
 }
 
 func writeFile(fsys vfs.FS, path string, data []byte, mode syncMode) error {

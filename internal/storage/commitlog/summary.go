@@ -30,7 +30,7 @@ type summary struct {
 
 // summaryHead is the part of fixed size. Its fields are exported for package binary.
 type summaryHead struct {
-	Stamp      uint64 // of all files; 0 is no summary
+	Stamp      uint64 // of all files; 0: at most the topic id is known
 	IDStamp    uint64 // of partition.metadata
 	TopicID    kafka.UUID
 	Last       record.Identity // the batch with which the active segment's file ends, or zero
@@ -58,14 +58,26 @@ func (s Summary) decode() (out summary) {
 	return out
 }
 
-// ReadTopicID is ReadPartitionMetadata. It does not read a file that is unchanged since the summary.
-func (s Summary) ReadTopicID(fsys vfs.FS, dir string) (topicID kafka.UUID, found bool, err error) {
-	if known := s.decode(); known.IDStamp != 0 {
-		if info, err := fsys.Stat(joinPath(dir, partitionMetadataName)); err == nil && info.Stamp == known.IDStamp {
-			return known.TopicID, true, nil
-		}
+// describesLog reports whether the summary has more than a topic id.
+func (s Summary) describesLog() bool {
+	return len(s) >= 8 && binary.BigEndian.Uint64([]byte(s[:8])) != 0 // summaryHead.Stamp
+}
+
+// ReadTopicID is ReadPartitionMetadata. It does not read a file that is unchanged since the summary. After
+// it has read the file, it replaces the summary with one that has only the topic id. Given as
+// Options.Summary, that saves the close from reading the file again.
+func (s *Summary) ReadTopicID(fsys vfs.FS, dir string) (topicID kafka.UUID, found bool, err error) {
+	info, statErr := fsys.Stat(joinPath(dir, partitionMetadataName))
+	stamped := statErr == nil && info.Stamp != 0
+	if known := s.decode(); stamped && info.Stamp == known.IDStamp {
+		return known.TopicID, true, nil
 	}
-	return ReadPartitionMetadata(fsys, dir)
+	topicID, found, err = ReadPartitionMetadata(fsys, dir)
+	if stamped && found {
+		onlyID := summary{summaryHead: summaryHead{IDStamp: info.Stamp, TopicID: topicID}}
+		*s = onlyID.encode()
+	}
+	return topicID, found, err
 }
 
 // Summarize returns the summary of a log that has been closed. It does no I/O if the log is as Open or
@@ -74,7 +86,7 @@ func (l *Log) Summarize() Summary {
 	switch {
 	case l.broken.Load() || l.failed != ErrClosed || len(l.active().marks()) > 0:
 		return ""
-	case !l.dirty && l.summary != "":
+	case !l.dirty && l.summary.describesLog():
 		return l.summary
 	}
 	return l.summarizedFiles().summarize()
@@ -85,11 +97,16 @@ func (l *Log) summarizedFiles() summarizedFiles {
 }
 
 // summarize gives the survey a summary that describes the files, if the options ask for one.
+// Otherwise it keeps only one that has nothing but the topic id.
 func (sv *survey) summarize() error {
+	if !sv.o.Summary.describesLog() {
+		sv.encoded = sv.o.Summary
+	}
 	if !sv.o.Summarize || !sv.o.Clean || len(sv.segments) == 0 || len(sv.garbage)+len(sv.swaps) > 0 {
 		return nil
 	}
 	files := summarizedFiles{env: sv.o.Env, dir: sv.o.Dir, base: sv.segments[len(sv.segments)-1].base, snapshot: sv.report.NewestSnapshot}
+	files.earlier = sv.o.Summary
 	sv.encoded = sv.o.Summary
 	sv.summary = sv.encoded.decode()
 	if now, ok := files.stat(); !ok || now.stamp != sv.summary.Stamp {
@@ -110,6 +127,7 @@ type summarizedFiles struct {
 	// What is known of the files is not read again.
 	earlier                        Summary // has the topic id, if the stamp of its file is the same
 	writtenEpochs, writtenSnapshot []byte  // the content of a file that has just been written, or nil
+	finished                       *Log    // the log, if it has just finished its active segment, or nil
 }
 
 // summarizedInodes is what the inodes of those files say. The Info of a missing file is zero.
@@ -179,6 +197,11 @@ func (f summarizedFiles) read(in *summarizedInodes) (s summary, err error) {
 	if err != nil {
 		return s, err
 	}
+	if l := f.finished; l != nil && l.act.hasSizesOf(in) {
+		s.Active = l.act.facts()
+		s.Last, err = l.lastBatch(in.log.Stamp)
+		return s, err
+	}
 	active := newSegment(f.base)
 	active.size = in.log.Size
 	// The size alone gives the length of an index with at most one entry (validEntries).
@@ -190,15 +213,55 @@ func (f summarizedFiles) read(in *summarizedInodes) (s summary, err error) {
 	}
 	defer active.retire()
 	v := sealedView(f.env, f.dir, active, max(f.base, f.snapshot))
-	t, err := v.tail()
+	s.Last, err = v.lastBatch()
 	if err != nil {
 		return s, err
 	}
-	if t.whole {
-		s.Last = t.last.Identity()
-	}
 	s.Active, err = v.readActiveFacts()
 	return s, err
+}
+
+// hasSizesOf reports whether the files of a finished segment are as long as the log has made them.
+func (a *active) hasSizesOf(in *summarizedInodes) bool {
+	return in.log.Size == a.size &&
+		in.index.Size == int64(a.indexFile)*offsetEntrySize &&
+		in.timeIndex.Size == int64(a.timeFile)*timeEntrySize
+}
+
+// facts is readActiveFacts from memory, for a finished segment. It saves reading the first batch, which
+// has often left the page cache.
+func (a *active) facts() activeFacts {
+	facts := activeFacts{IndexEntries: a.indexFile, TimeEntries: a.timeFile, FirstTimestamp: a.firstTimestamp}
+	if a.timeFile > 0 {
+		facts.LastTimestamp = a.lastTime.timestamp
+		facts.LastRelativeOffset = a.lastTime.rel
+	}
+	return facts
+}
+
+// stampedBatch is the batch with which a segment's file ends while it has this stamp.
+type stampedBatch struct {
+	stamp uint64
+	batch record.Identity
+}
+
+// lastBatch is view.lastBatch for the active segment, whose file has this stamp. It does not read a file
+// that is unchanged since recovery.
+func (l *Log) lastBatch(stamp uint64) (record.Identity, error) {
+	if known := l.recoveredEnd; known != nil && known.stamp == stamp && known.batch.End == l.end {
+		return known.batch, nil
+	}
+	v := l.activeView()
+	return v.lastBatch()
+}
+
+// lastBatch reads the identity of the batch with which the segment's file ends. It is zero if there is none.
+func (v *view) lastBatch() (record.Identity, error) {
+	t, err := v.tail()
+	if err != nil || !t.whole {
+		return record.Identity{}, err
+	}
+	return t.last.Identity(), nil
 }
 
 func (f summarizedFiles) topicID(stamp uint64) (kafka.UUID, error) {

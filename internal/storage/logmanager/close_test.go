@@ -60,11 +60,10 @@ func TestTheFileOperationsOfAStopPerLog(t *testing.T) {
 		"open .snapshot":                     1,
 		"create .snapshot":                   1,
 		"write .snapshot":                    1,
-		"open .timeindex":                    2,
+		"open .timeindex":                    1,
 		"write .timeindex":                   1,
-		"read .timeindex":                    1,
-		"open .log":                          2,
-		"read .log":                          2,
+		"open .log":                          1,
+		"read .log":                          1,
 		"sync .log":                          1, // Volume.Confirm
 		"open partition.metadata":            1,
 		"read partition.metadata":            1,
@@ -74,13 +73,21 @@ func TestTheFileOperationsOfAStopPerLog(t *testing.T) {
 	d = d.crashed()
 	d.expectLogsRead(0)
 	appendToAll()
-	// The earlier summary has the topic id. The length of a longer time index is checked by a read.
+	// The earlier summary has the topic id.
 	delete(want, "open partition.metadata")
 	delete(want, "read partition.metadata")
-	want["read .timeindex"]++
 	d.expectStopOperations(want)
 
 	d = d.crashed()
 	d.expectLogsRead(0)
 	d.expectStopOperations(nil)
+
+	// A start after a crash has read the topic ids, so the stop does not.
+	d = d.crashed()
+	d.expectLogsRead(0)
+	d = d.crashed()
+	d.expectLogsRead(batchFrom)
+	appendToAll()
+	d.expectStopOperations(want)
+	d.crashed().expectLogsRead(0)
 }

@@ -9,7 +9,8 @@ import (
 	"barnabas/internal/storage/logdir"
 )
 
-// summaries are those of the last clean stop, until their logs are open.
+// summaries are those of the last clean stop, until their logs are open. After a crash they have only
+// the topic ids that the start has read.
 type summaries struct {
 	used bool // by this start; set by Read
 
@@ -21,6 +22,15 @@ func (s *summaries) get(tp kafka.TopicPartition) commitlog.Summary {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.byLog[tp]
+}
+
+// set does nothing once all logs are open.
+func (s *summaries) set(tp kafka.TopicPartition, summary commitlog.Summary) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.byLog != nil {
+		s.byLog[tp] = summary
+	}
 }
 
 func (s *summaries) release() {
@@ -43,11 +53,14 @@ func (d *Dir) summarizes(logs int) bool {
 // adoptSummaries keeps the stored summaries for this start, if it follows a clean stop.
 func (d *Dir) adoptSummaries(stored []logdir.Summary) {
 	s := &d.summaries
-	s.used = d.clean.Clean && d.summarizes(len(d.found))
+	s.used = d.summarizes(len(d.found))
 	if !s.used {
 		return
 	}
-	s.byLog = make(map[kafka.TopicPartition]commitlog.Summary, len(stored))
+	s.byLog = make(map[kafka.TopicPartition]commitlog.Summary, len(d.found))
+	if !d.clean.Clean {
+		return
+	}
 	for _, e := range stored {
 		s.byLog[e.Partition.TopicPartition()] = commitlog.Summary(e.Data)
 	}
@@ -56,7 +69,13 @@ func (d *Dir) adoptSummaries(stored []logdir.Summary) {
 // ReadTopicID returns the topic id in the partition.metadata of a replica's directory. found is false
 // if there is no such file.
 func (d *Dir) ReadTopicID(tp kafka.TopicPartition) (id kafka.UUID, found bool, err error) {
-	return d.summaries.get(tp).ReadTopicID(d.fs, d.Folder(tp))
+	if !d.summaries.used {
+		return commitlog.ReadPartitionMetadata(d.fs, d.Folder(tp))
+	}
+	summary := d.summaries.get(tp)
+	id, found, err = summary.ReadTopicID(d.fs, d.Folder(tp))
+	d.summaries.set(tp, summary)
+	return id, found, err
 }
 
 // writeSummaries adds the summaries of the closed logs to the record of their batches. A lack of space
