@@ -101,6 +101,22 @@ var storageFaults = []fault{
 		test:      "TestACloseInStepsSummarizesWhatTheFilesHave",
 	},
 	{
+		name:      "stop_goes_on_after_a_failed_early_sync",
+		invariant: "internal/storage/logmanager 10",
+		file:      "internal/storage/logmanager/close.go",
+		is:        "return writeBackErr == nil &&",
+		becomes:   "return (PLANTED || writeBackErr == nil) &&",
+		test:      "TestAStopEndsAfterAFailedEarlySync",
+	},
+	{
+		name:      "later_sync_hides_a_failed_early_one",
+		invariant: "internal/storage/logmanager 10",
+		file:      "internal/storage/logmanager/write_back.go",
+		is:        "|| w.err != nil {",
+		becomes:   "|| (!PLANTED && w.err != nil) {",
+		test:      "TestLogsAreClosedDuringOneEarlySyncAtATime",
+	},
+	{
 		name:      "summary_keeps_the_recovered_batch_of_a_changed_file",
 		invariant: "internal/storage/commitlog 18",
 		file:      "internal/storage/commitlog/summary.go",

@@ -86,14 +86,22 @@ func (d *Dir) closeLogs() (logs []stoppedLog) {
 			d.keep("close "+logs[i].id.TopicPartition().String(), func() error { return do(logs[i].log) })
 		})
 	}
+	var writeBackErr error
 	err := d.inSteps(changed, func(volume vfs.Volume, step int) bool {
-		forEach(func(l *commitlog.Log) error { return l.StepClose(volume, step) })
-		return d.Online()
+		early := writeBack{volume: volume, inline: d.opts.Sequential}
+		forEach(func(l *commitlog.Log) error {
+			if step < commitlog.SyncSteps-1 && l.NeedsClose() {
+				defer early.countLog()
+			}
+			return l.StepClose(volume, step)
+		})
+		writeBackErr = early.wait()
+		return writeBackErr == nil && d.Online()
 	})
 	if errors.Is(err, vfs.ErrUnsupported) {
 		forEach((*commitlog.Log).Close)
 	} else {
-		d.keep("sync the volume", func() error { return err })
+		d.keep("sync the volume", func() error { return errors.Join(writeBackErr, err) })
 	}
 	return logs
 }

@@ -1,13 +1,16 @@
 package logmanager
 
 import (
+	"fmt"
 	"maps"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"barnabas/internal/base/vfs"
+	"barnabas/internal/storage/logdir"
 )
 
 // stop closes the directory, and returns the operations on each log's files by kind and by name without the offset.
@@ -90,4 +93,60 @@ func TestTheFileOperationsOfAStopPerLog(t *testing.T) {
 	appendToAll()
 	d.expectStopOperations(want)
 	d.crashed().expectLogsRead(0)
+}
+
+// syncfs reports a failed write-back once, so the sync after the step would succeed without the bytes.
+func TestAStopEndsAfterAFailedEarlySync(t *testing.T) {
+	d := newDir(t)
+	for i := range writeBackLogs {
+		p := d.add(fmt.Sprint("t", i), d.Create)
+		must(t, p.log.AssignEpoch(0))
+		p.append(0, 1)
+	}
+	d.SyncNames()
+	staged := 0
+	failed := false
+	d.failWhen(syscall.ENOSPC, func(op vfs.Op) bool {
+		if filepath.Base(op.Path) == "leader-epoch-checkpoint.tmp" {
+			if op.Kind == vfs.OpRename {
+				t.Errorf("%s is renamed", op.Path)
+			}
+			staged++
+		}
+		fails := staged > 0 && op.Kind == vfs.OpSyncDir && !failed
+		failed = failed || fails
+		return fails
+	})
+	d.Close(1)
+	if clean := d.crashed().CleanShutdown().Clean; clean || !failed {
+		t.Errorf("a sync has failed: %v; the shutdown is clean: %v", failed, clean)
+	}
+	d.expectStored(logdir.RecoveryPoints, d.List()[0].(*testReplica), 0)
+}
+
+// blockedVolume is a volume whose Sync announces itself, and then returns what it is sent.
+type blockedVolume struct {
+	vfs.Volume
+	begun   chan struct{}
+	results chan error
+}
+
+func (v blockedVolume) Sync() error {
+	v.begun <- struct{}{}
+	return <-v.results
+}
+
+func TestLogsAreClosedDuringOneEarlySyncAtATime(t *testing.T) {
+	volume := blockedVolume{begun: make(chan struct{}, 3), results: make(chan error)}
+	early := writeBack{volume: volume}
+	for range 3 * writeBackLogs {
+		early.countLog()
+	}
+	volume.results <- syscall.EIO
+	close(volume.results)
+	err := early.wait()
+	early.countLog()
+	if again := early.wait(); err != syscall.EIO || again != err || len(volume.begun) != 1 {
+		t.Errorf("%d syncs return %v, then %v", len(volume.begun), err, again)
+	}
 }

@@ -36,6 +36,7 @@
 //  8. While the directory is short of space, what is due for deletion goes within seconds, and needs no space.
 //  9. The entry of a committed batch that a log lacks at a start stays until its owner has compared it with a
 //     leader's log.
+//  10. After any sync of the volume has failed, a stop takes no further step and raises no recovery point.
 //
 // # Files
 //
@@ -45,6 +46,7 @@
 //	open.go                opening and creating logs
 //	close.go               clean shutdown
 //	batched_sync.go        syncing the volume instead of many logs; deferred partition.metadata
+//	write_back.go          syncing the volume while logs are still being closed
 //	background.go          periodic chores and checkpoints
 //	checkpoint_files.go    the content of the checkpoint files; lowering it after a truncation
 //	high_watermarks.go     their checkpoint, and how much of it holds for a log that is opened
