@@ -33,6 +33,9 @@ type Produce struct {
 	TransactionalID string
 	Appends         []Append
 	Caller          ProduceCaller
+	// Connection identifies the client's connection, so that responses which become ready together
+	// leave with one write. It may be 0.
+	Connection uint64
 
 	verified bool // what the coordinator was asked about is answered
 }

@@ -59,7 +59,10 @@ func (e *env) conclude(p *Produce) {
 	for i := range p.Appends {
 		a := &p.Appends[i]
 		if a.awaitHigh || a.awaitFlush || a.awaitLease {
-			w.appends = append(w.appends, waitingAppend{Append: a, owner: w, partition: a.partition, epoch: a.epoch, end: a.end})
+			wait := purgatory.OffsetWait{Connection: p.Connection}
+			w.appends = append(w.appends, waitingAppend{
+				Append: a, owner: w, partition: a.partition, epoch: a.epoch, end: a.end, flush: wait, high: wait, lease: wait,
+			})
 		}
 		if a.awaitLease && a.partition.acks.Load() != nil {
 			timeout = max(timeout, leastLeaseWait)

@@ -65,6 +65,7 @@ func (b *Broker) produce(c *network.Conn, run []*network.Request, delay time.Dur
 func (p *produceCall) prepare() {
 	req := p.request.Msg.(*kmsg.ProduceRequest)
 	p.Version, p.Acks, p.Caller = req.Version, req.Acks, p
+	p.Connection = p.conn.ID()
 	p.Internal = p.request.Header.ClientID == adminClientID
 	p.Timeout = time.Duration(req.TimeoutMillis) * time.Millisecond
 	p.Appends = p.Appends[:0]

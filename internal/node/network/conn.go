@@ -110,6 +110,9 @@ func (c *Conn) yield() {
 	}
 }
 
+// ID is a number above 0 that no other connection of the server has.
+func (c *Conn) ID() uint64 { return c.id }
+
 // Listener is the name of the listener that accepted the connection.
 func (c *Conn) Listener() string { return c.listener.options.Name }
 

@@ -15,6 +15,9 @@ type Waiter interface {
 // OffsetWait is one wait for an offset. It is a part of its waiter's own object,
 // so that waiting costs no allocation; it may be used again when it is over.
 type OffsetWait struct {
+	// Connection, unless it is 0, identifies the connection that the waiter responds on. See Waits.Complete.
+	Connection uint64
+
 	waiter     Waiter
 	offset     kafka.Offset
 	queue      *offsetList // guarded by queue's mu; nil: not waiting
@@ -156,11 +159,34 @@ func (l *Waits) push(w *OffsetWait) {
 }
 
 // Complete tells each waiter. It is called with no lock held.
+//
+// The order is that of the offsets, but adjacent waits of one connection are completed last first.
+// A connection sends its responses in the order of the requests, so it sends nothing until the first
+// one is ready, and then all of them with one write instead of one each.
 func (l Waits) Complete(code kafka.ErrorCode) {
-	for w := l.first; w != nil; {
-		next, waiter := w.next, w.waiter
-		w.next, w.waiter = nil, nil // before the waiter may use w again
-		waiter.Waited(w, code)
-		w = next
+	for rest := l.first; rest != nil; {
+		var w *OffsetWait
+		w, rest = cutReversed(rest)
+		for w != nil {
+			next, waiter := w.next, w.waiter
+			w.next, w.waiter = nil, nil // before the waiter may use w again
+			waiter.Waited(w, code)
+			w = next
+		}
 	}
+}
+
+// cutReversed takes first, and the waits of its connection that directly follow it, off their list.
+// It returns them in reverse order.
+func cutReversed(first *OffsetWait) (reversed, rest *OffsetWait) {
+	rest = first.next
+	first.next = nil
+	reversed = first
+	for rest != nil && first.Connection != 0 && rest.Connection == first.Connection {
+		w := rest
+		rest = w.next
+		w.next = reversed
+		reversed = w
+	}
+	return reversed, rest
 }

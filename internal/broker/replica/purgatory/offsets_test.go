@@ -86,6 +86,19 @@ func TestWaitsEndInOrderOfOffsets(t *testing.T) {
 	})
 }
 
+func TestAdjacentWaitsOfAConnectionEndLastFirst(t *testing.T) {
+	var q Offsets
+	var got []kafka.Offset
+	for i, connection := range []uint64{0, 0, 7, 7, 7, 8, 7, 9, 9, 9} {
+		w := &waiter{wait: OffsetWait{Connection: connection}, want: kafka.Offset(i), order: &got}
+		q.Add(&w.wait, w, w.want)
+	}
+	q.Reached(8).Complete(kafka.ErrNone)
+	if want := []kafka.Offset{0, 1, 4, 3, 2, 5, 6, 8, 7}; !slices.Equal(got, want) {
+		t.Errorf("order %v, want %v", got, want)
+	}
+}
+
 // TestOneCallerCompletes lets timeouts, progress and a drain race for the same
 // waits.
 func TestOneCallerCompletes(t *testing.T) {
