@@ -99,6 +99,11 @@ func Validate(raw []byte, o *ValidateOptions) (Validated, *Refusal) {
 	if refusal := checkBatch(batch, o); refusal != nil {
 		return Validated{}, refusal
 	}
+	if !o.recompresses(batch) {
+		if maxTimestamp, ok := acceptPlain(batch, o); ok {
+			return o.keep(batch, maxTimestamp)
+		}
+	}
 	if hasWideWindow(batch.Codec(), batch.Payload()) {
 		wideWindows.Lock()
 		defer wideWindows.Unlock()
@@ -129,6 +134,9 @@ func onlyBatch(raw []byte, o *ValidateOptions) (Batch, *Refusal) {
 	}
 	if o.Origin == OriginClient && o.Version < 7 && batch.Codec() == Zstd {
 		return nil, refuse(kafka.ErrUnsupportedCompressionType, "Produce requests with version %d are not allowed to use ZStandard compression", o.Version)
+	}
+	if len(rest) == 0 {
+		return batch, nil
 	}
 	switch size, _, err := entrySize(rest); {
 	case errors.Is(err, ErrShort) || err == nil && size > len(rest):
@@ -233,30 +241,38 @@ func (v *validator) run() (Validated, *Refusal) {
 	v.consecutive, v.maxTimestamp = true, kafka.NoTimestamp
 	v.walker.MaxRecordSize, v.iterator.MaxRecordSize = o.MaxRecordSize, o.maxRebuiltRecord()
 	v.walker.c.strict, v.iterator.c.strict = true, true
-	target := Compression{Codec: v.batch.Codec()}
-	if o.Recompress != nil && o.Recompress.Codec != target.Codec && !v.plainControl() {
+	if o.recompresses(v.batch) {
 		return v.rebuild(*o.Recompress, v.checkRecord)
 	}
 	if refusal := v.walk(); refusal != nil {
 		return Validated{}, refusal
 	}
 	if !v.consecutive {
-		return v.rebuild(target, nil)
+		return v.rebuild(Compression{Codec: v.batch.Codec()}, nil)
 	}
-	if o.SegmentBytes > 0 && v.batch.Size() > o.SegmentBytes {
-		return Validated{}, v.tooLargeForSegment(v.batch.Size())
+	return o.keep(v.batch, v.maxTimestamp)
+}
+
+// keep ends the validation of a batch whose records are valid and stay as they are.
+func (o *ValidateOptions) keep(b Batch, maxTimestamp kafka.TimestampMs) (Validated, *Refusal) {
+	if o.SegmentBytes > 0 && b.Size() > o.SegmentBytes {
+		return Validated{}, o.tooLargeForSegment(b.Size())
 	}
-	maxTimestamp := v.maxTimestamp
 	if o.TimestampType == LogAppendTime {
 		maxTimestamp = o.Now
 	}
-	v.batch.SetMaxTimestamp(o.TimestampType, maxTimestamp)
-	return Validated{Batch: v.batch, MaxTimestamp: maxTimestamp, AppendTime: o.appendTime()}, nil
+	b.SetMaxTimestamp(o.TimestampType, maxTimestamp)
+	return Validated{Batch: b, MaxTimestamp: maxTimestamp, AppendTime: o.appendTime()}, nil
 }
 
-// plainControl says whether the batch is an uncompressed control batch. Those
-// are never compressed.
-func (v *validator) plainControl() bool { return v.batch.IsControl() && v.batch.Codec() == None }
+// recompresses reports whether the batch must get another codec. An uncompressed control batch
+// is never compressed.
+func (o *ValidateOptions) recompresses(b Batch) bool {
+	if o.Recompress == nil || o.Recompress.Codec == b.Codec() {
+		return false
+	}
+	return !b.IsControl() || b.Codec() != None
+}
 
 func (o *ValidateOptions) appendTime() kafka.TimestampMs {
 	if o.TimestampType == LogAppendTime {
@@ -273,14 +289,6 @@ func (o *ValidateOptions) outOfRange(timestamp kafka.TimestampMs) bool {
 
 // walk goes over the records where they are.
 func (v *validator) walk() *Refusal {
-	if v.acceptPlain() {
-		return nil
-	}
-	return v.walkAny()
-}
-
-// walkAny is walk for any batch.
-func (v *validator) walkAny() *Refusal {
 	w := &v.walker
 	w.Reset(v.batch)
 	for i := int32(0); w.Next(); i++ {
@@ -402,7 +410,7 @@ func (v *validator) rebuild(target Compression, check recordCheck) (Validated, *
 		return Validated{}, refuse(kafka.ErrMessageTooLarge, "Message batch size is %d bytes in append to partition %s which exceeds the maximum configured size of %d.", batch.Size(), o.Partition, o.MaxMessageBytes)
 	}
 	if o.SegmentBytes > 0 && batch.Size() > o.SegmentBytes {
-		return Validated{}, v.tooLargeForSegment(batch.Size())
+		return Validated{}, o.tooLargeForSegment(batch.Size())
 	}
 	return Validated{Batch: batch, MaxTimestamp: batch.MaxTimestamp(), AppendTime: o.appendTime(), Rebuilt: true}, nil
 }
@@ -428,6 +436,6 @@ func (o *ValidateOptions) maxRebuiltRecord() int {
 // tooLargeForSure is a size from which on a batch is not worth building further.
 func tooLargeForSure(limit int) int { return min(limit, math.MaxInt32/2) * 2 }
 
-func (v *validator) tooLargeForSegment(size int) *Refusal {
-	return refuse(kafka.ErrRecordListTooLarge, "Message batch size is %d bytes in append to partition %s, which exceeds the maximum configured segment size of %d.", size, v.opts.Partition, v.opts.SegmentBytes)
+func (o *ValidateOptions) tooLargeForSegment(size int) *Refusal {
+	return refuse(kafka.ErrRecordListTooLarge, "Message batch size is %d bytes in append to partition %s, which exceeds the maximum configured segment size of %d.", size, o.Partition, o.SegmentBytes)
 }

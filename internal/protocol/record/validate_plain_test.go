@@ -2,25 +2,25 @@ package record
 
 import (
 	"bytes"
+	"encoding/binary"
+	"math"
 	"math/rand/v2"
+	"slices"
+	"strings"
 	"testing"
 
 	"barnabas/internal/protocol/kafka"
 )
 
-// checkPlain fails if acceptPlain and walkAny disagree about a batch, and returns the verdict.
+// checkPlain fails if acceptPlain and walk disagree about a batch, and returns the verdict.
 func checkPlain(t *testing.T, batch Batch, o *ValidateOptions) bool {
 	t.Helper()
-	fresh := func() *validator {
-		return &validator{opts: o, batch: batch, consecutive: true, maxTimestamp: kafka.NoTimestamp}
-	}
-	fast := fresh()
-	slow := fresh()
-	got := fast.acceptPlain()
-	refusal := slow.walkAny()
+	slow := &validator{opts: o, batch: batch, consecutive: true, maxTimestamp: kafka.NoTimestamp}
+	highest, got := acceptPlain(batch, o)
+	refusal := slow.walk()
 	slow.walker.Close()
-	if want := refusal == nil && slow.consecutive; got != want || (got && fast.maxTimestamp != slow.maxTimestamp) {
-		t.Fatalf("accepted %v with timestamp %d, want %v with %d (%v): %x", got, fast.maxTimestamp, want, slow.maxTimestamp, refusal, batch)
+	if want := refusal == nil && slow.consecutive; got != want || (got && highest != slow.maxTimestamp) {
+		t.Fatalf("accepted %v with timestamp %d, want %v with %d (%v): %x", got, highest, want, slow.maxTimestamp, refusal, batch)
 	}
 	return got
 }
@@ -62,13 +62,42 @@ func TestPlainBatchesAreJudgedAsAnyOther(t *testing.T) {
 	}
 }
 
+func TestPlainBatchesNearTheLimitsOfTimestamps(t *testing.T) {
+	const limit = 20_000
+	value := bytes.Repeat([]byte{'v'}, 20)
+	for _, now := range []int64{0, 1e12} {
+		for _, before := range []int64{limit, math.MaxInt64} {
+			o := &ValidateOptions{Now: now, TimestampBeforeMaxMs: before, TimestampAfterMaxMs: limit}
+			for _, edge := range []int64{now - limit, now + limit, kafka.NoTimestamp, math.MinInt64, math.MaxInt64, math.MinInt64 + now} {
+				for _, delta := range []int64{-8193, -8192, -1, 0, 1, 8191, 8192} {
+					batch := batchOf(t, BatchOptions{}, Record{Timestamp: 1e6, Value: value}, Record{Timestamp: 1e6 + delta, Value: value})
+					for _, beyond := range []int64{-1, 0, 1} {
+						binary.BigEndian.PutUint64(batch[posBaseTimestamp:], uint64(edge+beyond-delta))
+						checkPlain(t, batch, o)
+					}
+				}
+			}
+		}
+	}
+}
+
+func TestPlainBatchWithOffsetsOfThreeBytes(t *testing.T) {
+	records := slices.Repeat([]Record{{Timestamp: 5, Value: []byte("a value")}}, 8200)
+	if !checkPlain(t, batchOf(t, BatchOptions{}, records...), &ValidateOptions{TimestampBeforeMaxMs: 1e6, TimestampAfterMaxMs: 1e6}) {
+		t.Error("the batch was not accepted")
+	}
+}
+
 func FuzzPlain(f *testing.F) {
-	valid := batchOf(f, BatchOptions{}, keyed(5, "k", "v"), keyed(900, "key", "value"))
+	valid := batchOf(f, BatchOptions{}, keyed(5, "k", "v"), keyed(900, "key", "value"), keyed(7, "k", strings.Repeat("v", 70)))
 	f.Add([]byte(valid.Payload()), uint8(2))
 	f.Fuzz(func(t *testing.T, payload []byte, count uint8) {
 		batch := append(Batch(bytes.Clone(valid[:HeaderSize])), payload...)
 		put32(8, uint32(len(batch)-12))(batch)
 		put32(57, uint32(count)+1)(batch)
-		checkPlain(t, batch, &ValidateOptions{TimestampBeforeMaxMs: 1000, TimestampAfterMaxMs: 1000})
+		for _, limit := range []int64{1000, 1e6} {
+			checkPlain(t, batch, &ValidateOptions{TimestampBeforeMaxMs: limit, TimestampAfterMaxMs: limit})
+			checkPlain(t, batch, &ValidateOptions{TimestampBeforeMaxMs: limit, TimestampAfterMaxMs: limit, Compacted: true})
+		}
 	})
 }
