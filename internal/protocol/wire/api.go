@@ -71,21 +71,20 @@ func All() []API {
 	return t[:]
 }
 
-// row finds a key by bisection: four keys are missing in between.
+// rows has the rows of the table by their keys, and nil for a key without one.
+var rows = func() (byKey [kmsg.MaxKey + 1]*API) {
+	for i := range table {
+		byKey[table[i].Key] = &table[i]
+	}
+	return byKey
+}()
+
+// row returns the row of a key, or nil.
 func row(key int16) *API {
-	lo, hi := 0, len(table)
-	for lo < hi {
-		mid := int(uint(lo+hi) / 2)
-		if int16(table[mid].Key) < key {
-			lo = mid + 1
-		} else {
-			hi = mid
-		}
+	if key < 0 || int(key) >= len(rows) {
+		return nil
 	}
-	if lo < len(table) && int16(table[lo].Key) == key {
-		return &table[lo]
-	}
-	return nil
+	return rows[key]
 }
 
 // Served is the set of requests that a node serves. It never changes.
