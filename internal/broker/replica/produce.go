@@ -96,6 +96,7 @@ func (m *Manager) Produce(run []*Produce) {
 // verified, and then ask is set, and behind one that was: with its place in the log it
 // spares others their verification.
 func (m *Manager) admitRun(s *produceScratch, run []*Produce) (n int, ask bool) {
+	now := m.env.now().UnixMilli()
 	for i, p := range run {
 		if p.verified {
 			if i > 0 {
@@ -106,7 +107,7 @@ func (m *Manager) admitRun(s *produceScratch, run []*Produce) (n int, ask bool) 
 		}
 		from, unverified := len(s.appends), false
 		for j := range p.Appends {
-			if a := &p.Appends[j]; m.admit(p, a, &s.rules) {
+			if a := &p.Appends[j]; m.admit(p, a, &s.rules, now) {
 				s.appends = append(s.appends, a)
 				unverified = unverified || a.guard != producerstate.NoGuard
 			}
@@ -152,7 +153,7 @@ func (m *Manager) placeRun(s *produceScratch, run []*Produce) {
 // the order in which Apache does: the form of the request, acks, whether the topic
 // may be written, whether this node leads, min.insync.replicas, then the records.
 // It is false when the append is refused.
-func (m *Manager) admit(p *Produce, a *Append, rules *record.ValidateOptions) bool {
+func (m *Manager) admit(p *Produce, a *Append, rules *record.ValidateOptions, now kafka.TimestampMs) bool {
 	a.acks, a.awaitHigh, a.awaitFlush = p.Acks, false, false
 	a.awaitLease = false
 	a.partition = nil
@@ -191,7 +192,8 @@ func (m *Manager) admit(p *Produce, a *Append, rules *record.ValidateOptions) bo
 	}
 	*rules = r.settings.rules
 	rules.Partition = part.id.TopicPartition()
-	rules.Version, rules.Now = p.Version, part.env.now().UnixMilli()
+	rules.Version = p.Version
+	rules.Now = now
 	batch, refusal := record.Validate(a.Records, rules)
 	if refusal != nil {
 		return a.refuseRecords(refusal, r.log.Snapshot().LogStart())

@@ -195,7 +195,7 @@ func (p *produceCall) Answered(*replica.Produce) {
 	if p.Version >= 10 {
 		p.addEndpoints()
 	}
-	body := p.resp.AppendTo(make([]byte, 0, 64+64*len(p.Appends)))
+	body := p.resp.AppendTo(request.ResponseBuffer(64 + 64*len(p.Appends)))
 	p.release()
 	request.ReplyEncoded(body)
 }

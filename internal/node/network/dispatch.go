@@ -171,7 +171,7 @@ func (c *Conn) parseWith(frame []byte, take func(int64) bool) (*Request, error) 
 			return nil, errShort
 		}
 		r.reused.users.Store(2)
-		r.Header, r.API, r.Arrived, r.Size, r.conn, r.drain = h, api, c.in.arrived, len(frame), c, c.drain
+		r.initialize(c, h, api, len(frame))
 		c.clientID = h.ClientID
 		return r, nil
 	}
@@ -179,7 +179,8 @@ func (c *Conn) parseWith(frame []byte, take func(int64) bool) (*Request, error) 
 	if err != nil {
 		return nil, err
 	}
-	r := &Request{Header: h, API: api, Arrived: c.in.arrived, Size: len(frame), conn: c, drain: c.drain}
+	r := newRequest(h.Key)
+	r.initialize(c, h, api, len(frame))
 	r.charge = m.Memory + requestOverhead + m.Elements*elementOverhead
 	if m.Aliases && !api.Batch {
 		r.charge += int64(len(body))
@@ -197,8 +198,7 @@ func (c *Conn) parseWith(frame []byte, take func(int64) bool) (*Request, error) 
 	case m.Aliases:
 		body = bytes.Clone(body)
 	}
-	r.body = body
-	if r.Msg, err = wire.Decode(&h, body); err != nil {
+	if err := wire.DecodeInto(r.Msg, &h, body); err != nil {
 		r.release()
 		return nil, err
 	}
@@ -239,6 +239,11 @@ func (c *Conn) serveRun(run []*Request) {
 		c.refuseMisplaced(run[0])
 	} else {
 		c.listener.options.Handler.Serve(c, run)
+	}
+	for _, r := range run {
+		if r.pooled != nil {
+			r.pooled.doneWith()
+		}
 	}
 	clear(run)
 }

@@ -60,8 +60,8 @@
 //
 // The bytes of a Produce request live in a pooled buffer that is given back at
 // Ordered or Reply, whichever comes first: its Msg must not be touched after
-// that. A small Fetch request and its Msg are reused after the response. Other requests own
-// their memory.
+// that. Produce requests and small Fetch requests are reused after their responses. Other
+// requests own their memory.
 //
 // At most maxUnanswered requests and maxQueued bytes of answers wait in a
 // connection before it stops reading.
@@ -98,6 +98,7 @@
 //	dispatch.go   frames to runs of requests: header, admission, decoding
 //	request.go    Request: Ordered, Reply and the others
 //	fetch.go      the memory that a connection reuses for Fetch requests and responses
+//	produce.go    the pooled memory of Produce requests and responses
 //	queue.go      the order of answers, who writes
 //	outbound.go   pieces to bytes on the socket
 //	file_send.go  sendfile, its fallback, and whose fault an error is

@@ -44,6 +44,8 @@ func (c *Conn) parseSmallFetch(h *wire.RequestHeader, body []byte) *Request {
 func (r *Request) doneWith() {
 	if r.reused != nil {
 		r.reused.users.Add(-1)
+	} else if r.pooled != nil {
+		r.pooled.doneWith()
 	}
 }
 

@@ -49,8 +49,8 @@ func (o *outbound) add(r *Request) {
 	o.bytes += r.bytes
 	o.pieces = append(o.pieces, Piece{Bytes: r.head[:r.headLen]})
 	o.pieces = append(o.pieces, r.pieces...)
-	if r.reused != nil {
-		clear(r.pieces) // or the encoder would keep files and large responses alive
+	if r.reused != nil || r.pooled != nil {
+		clear(r.pieces) // or the reused memory would keep files and large responses alive
 	}
 	r.pieces, r.Msg = nil, nil // what it was is not needed to write the answer
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // Request is one request of a connection. A handler may keep it until it has
-// answered it.
+// answered it, and must not touch it after that, because its memory may be reused.
 type Request struct {
 	Header wire.RequestHeader
 	API    *wire.API
@@ -25,13 +25,13 @@ type Request struct {
 	conn *Conn
 
 	// set before the handler sees the request
-	body   []byte
 	buffer *bufpool.Buffer // held until ordered; nil if Msg owns its memory
 	charge int64           // taken from the budget until ordered
 	drain  uint32          // the drain that it came with
 	served time.Time
-	reused *reusedFetch // nil unless the request is part of one
-	bare   bool         // a SASL message without a header, as is its response
+	reused *reusedFetch   // nil unless the request is part of one
+	pooled *pooledProduce // nil unless the request is part of one
+	bare   bool           // a SASL message without a header, as is its response
 
 	// FromFollower is passed to Options.Observe. The handler of a Fetch may set it before it replies.
 	FromFollower bool
@@ -59,6 +59,16 @@ const (
 	silent           // there will be no answer
 	fatal            // when its turn comes, the connection closes
 )
+
+// initialize sets what is known of a request before its body is decoded. size is that of its frame.
+func (r *Request) initialize(c *Conn, h wire.RequestHeader, api *wire.API, size int) {
+	r.Header = h
+	r.API = api
+	r.Arrived = c.in.arrived
+	r.Size = size
+	r.conn = c
+	r.drain = c.drain
+}
 
 // Conn is the connection that the request came with.
 func (r *Request) Conn() *Conn { return r.conn }
@@ -114,6 +124,11 @@ func (r *Request) ReplyEncoded(body []byte) {
 		r.Abort(fmt.Errorf("BUG: a string in the answer to %s is too long for the wire", r.API.Name))
 		return
 	}
+	if r.pooled != nil {
+		r.pooled.pieces[0].Bytes = body
+		r.Reply(r.pooled.pieces[:]...)
+		return
+	}
 	r.Reply(Piece{Bytes: body})
 }
 
@@ -138,7 +153,9 @@ func (r *Request) Throttle(d time.Duration) {
 // release gives back the frame's memory. It is called once, when the request is
 // ordered or answered.
 func (r *Request) release() {
-	r.body = nil
+	if r.pooled != nil {
+		r.pooled.forgetBody()
+	}
 	if r.buffer != nil {
 		r.conn.releaseBuffer(r.buffer)
 		r.buffer = nil
