@@ -2,6 +2,7 @@ package replica
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -193,6 +194,38 @@ func TestAcksAllWaitsForTheOtherReplica(t *testing.T) {
 		waiting.must(t, 4)
 		if got, want := n.fetch(fetchOptions{epoch: -1}, from{"a", 0, 0}).show(), "a-0 hw=5 [0..1 2..3 4..4]"; got != want {
 			t.Fatalf("got %s, want %s", got, want)
+		}
+	})
+}
+
+// orderedCaller notes the base offset of each request when it is answered.
+type orderedCaller struct{ offsets []int64 }
+
+func (*orderedCaller) Placed(*Produce) {}
+
+func (c *orderedCaller) Answered(p *Produce) {
+	c.offsets = append(c.offsets, p.Appends[0].Out.BaseOffset)
+}
+
+// The connection writes nothing before it has the first response, so this order takes one write.
+func TestRequestsOfAConnectionThatAreCommittedTogetherAreAnsweredLastFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t, oneDisk())
+		n.create("a", 1)
+		n.twoReplicas("a", 2)
+		n.start()
+		defer n.close()
+		caller := new(orderedCaller)
+		for _, connection := range []uint64{1, 1, 1, 2, 2} {
+			p := newProduce(AcksAll, time.Minute, put{topic: "a", records: batch(1, nil)})
+			p.Caller = caller
+			p.Connection = connection
+			n.m.Produce([]*Produce{&p.Produce})
+		}
+		n.twoReplicas("a", 1)
+		synctest.Wait()
+		if want := []int64{2, 1, 0, 4, 3}; !slices.Equal(caller.offsets, want) {
+			t.Errorf("answered in the order %v, want %v", caller.offsets, want)
 		}
 	})
 }

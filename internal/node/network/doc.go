@@ -14,7 +14,8 @@
 // called Ordered: its effects are placed, the next request is served at once,
 // and the answers still leave in the order of the requests. Reply may be called
 // by any goroutine. Whoever completes the head of the queue writes all answers
-// that are ready, without waiting; there is no writer goroutine. When the socket
+// that are ready, without waiting; there is no writer goroutine. So a handler that has
+// several responses of a connection saves writes if it replies last first. When the socket
 // is full, the rest is left to the connection's goroutine, which is about to come
 // by; only when that one sits in a read does a goroutine of its own take over,
 // one per connection, until the queue is written.
