@@ -26,6 +26,10 @@ const (
 
 	quietCheck = 2 * time.Second
 	quietBytes = 1 << 20 // allocated in quietCheck by a node that is quiet
+	// refillBytes replaces quietBytes in the interval after memory was given back. That empties the
+	// pools, and a node with a light load fills them again. If this counted as being busy, the node
+	// would become quiet, and collect twice, at every second check.
+	refillBytes = 8 << 20
 
 	// Giving memory back costs two collections, whose time grows with the live heap. It is done for
 	// at least worthwhile bytes, and for at least one part in worthwhilePart of the live heap.
@@ -98,15 +102,21 @@ func (k *keeper) watch() {
 
 // quiet notices that a node has become quiet.
 type quiet struct {
-	last memory
-	told bool // since it became quiet
+	last      memory
+	told      bool // since it became quiet
+	refilling bool // memory was given back at the last check
 }
 
 // giveBack says whether to give memory back now. It is asked at intervals.
 func (q *quiet) giveBack(now memory) bool {
 	allocated := now.allocated - q.last.allocated
 	q.last = now
-	if allocated > quietBytes {
+	limit := uint64(quietBytes)
+	if q.refilling {
+		limit = refillBytes
+	}
+	q.refilling = false
+	if allocated > limit {
 		q.told = false
 		return false
 	}
@@ -114,6 +124,7 @@ func (q *quiet) giveBack(now memory) bool {
 		return false
 	}
 	q.told = true
+	q.refilling = true
 	return true
 }
 

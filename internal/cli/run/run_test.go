@@ -204,6 +204,10 @@ func TestMemoryIsGivenBackOnceWhenQuiet(t *testing.T) {
 		{memory{allocated: 201 * mb, live: 3 * mb, objects: 3 * mb, free: mb / 2}, false},   // quiet, but there is nothing to give
 		{memory{allocated: 202 * mb, live: 80 * mb, objects: 84 * mb, free: 5 * mb}, false}, // too little for a large heap
 		{memory{allocated: 203 * mb, live: 3 * mb, objects: 4 * mb, free: mb}, true},        // enough for a small one
+		{memory{allocated: 205 * mb, live: 3 * mb, objects: 5 * mb}, false},                 // the pools fill again
+		{memory{allocated: 206 * mb, live: 3 * mb, objects: 6 * mb}, false},                 // that was not being busy
+		{memory{allocated: 208 * mb, live: 3 * mb, objects: 8 * mb}, false},                 // but the same amount is now
+		{memory{allocated: 209 * mb, live: 3 * mb, objects: 9 * mb}, true},                  // quiet again
 	} {
 		if got := q.giveBack(step.memory); got != step.want {
 			t.Errorf("step %d: %v", i, got)
