@@ -8,5 +8,6 @@
 //	posix_unix.go     the calls on Unix
 //	posix_windows.go  the calls on Windows, and its terminals and pipes
 //	rename_*.go       a rename that replaces no file, on each system
+//	fdatasync_linux.go  a sync that does not occupy a processor of Go's scheduler
 //	path.go           the path in a file URL
 package posix

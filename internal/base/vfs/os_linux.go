@@ -5,11 +5,13 @@ import (
 	"errors"
 
 	"golang.org/x/sys/unix"
+
+	"barnabas/internal/base/posix"
 )
 
 func pwritev(fd int, bufs [][]byte, off int64) (int, error) { return unix.Pwritev(fd, bufs, off) }
 
-func fdatasync(fd int) error { return unix.Fdatasync(fd) }
+func fdatasync(fd int) error { return posix.Fdatasync(fd) }
 
 // blockSize returns the unit of the block counts, in bytes. Bsize is only the preferred size
 // of a transfer, which virtiofs and other FUSE file systems report as much larger.
