@@ -31,6 +31,7 @@ import (
 type partition struct {
 	file              *os.File
 	size, end         int64 // bytes and next offset
+	reserved          int64 // blocks are allocated up to here
 	batch, batchCount int64 // bytes and records of each batch
 }
 

@@ -10,12 +10,16 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sys/unix"
+
+	"barnabas/internal/base/posix"
 )
 
 const (
 	readBytes = 256 << 10
 	// writeBytes bounds a write, since larger ones cost more per byte on Linux.
 	writeBytes = 256 << 10
+	// reserveBytes is the step in which a server that syncs allocates blocks.
+	reserveBytes = 16 << 20
 	// trailer is the tagged fields of a partition, a topic and a message.
 	trailer = 3
 )
@@ -59,7 +63,7 @@ func (s *server) produce(c net.Conn, first *kmsg.ProduceRequest, arrived []byte,
 		}
 		if len(batches) > 0 {
 			answered := responses[:len(batches)*len(one)]
-			if err := errors.Join(followers.send(buffer[:len(batches)*size], size), p.write(batches), s.sync(p), followers.await(answered)); err != nil {
+			if err := errors.Join(followers.send(buffer[:len(batches)*size], size), s.store(p, batches), followers.await(answered)); err != nil {
 				return err
 			}
 			if _, err := c.Write(answered); err != nil {
@@ -75,11 +79,19 @@ func (s *server) produce(c net.Conn, first *kmsg.ProduceRequest, arrived []byte,
 	}
 }
 
-func (s *server) sync(p *partition) error {
+// store writes batches, and syncs them if the options say so. A sync is cheaper if it has no blocks to allocate.
+func (s *server) store(p *partition, batches [][]byte) error {
 	if !s.Sync {
-		return nil
+		return p.write(batches)
 	}
-	return unix.Fdatasync(int(p.file.Fd()))
+	fd := int(p.file.Fd())
+	if p.size >= p.reserved {
+		p.reserved = p.size + reserveBytes
+		if err := unix.Fallocate(fd, unix.FALLOC_FL_KEEP_SIZE, p.size, reserveBytes); err != nil {
+			return err
+		}
+	}
+	return errors.Join(p.write(batches), posix.Fdatasync(fd))
 }
 
 func (p *partition) write(batches [][]byte) error {
