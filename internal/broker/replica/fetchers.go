@@ -31,11 +31,28 @@ func (m *Manager) openFetchers() {
 		Self: o.ID, ClusterID: o.ClusterID, Cluster: newClusterView(m), Throttle: m.followerThrottle,
 		Peer: fetcherPeer(o.Peer, o.Config), Now: o.Now, Log: o.Log, Manual: o.ManualFetchers, Checkpoints: checkpoints,
 		Config: fetcher.Config{
-			Shards: c.Fetchers, MaxWait: c.FetchMaxWait, MinBytes: int32(c.FetchMinBytes),
+			Shards: fetcherShards(o.Config), MaxWait: c.FetchMaxWait, MinBytes: int32(c.FetchMinBytes),
 			MaxBytes: int32(c.FetchResponseMaxBytes), PartitionMaxBytes: int32(c.FetchMaxBytes),
 			MaxBackoff: c.FetchBackoff, Timeout: c.SocketTimeout,
 		},
 	})
+}
+
+// syncedFetchers is the default number of fetchers for each leader's partitions with flush.messages=1.
+//
+// A follower acknowledges records with its next fetch, so it cannot send that before it has synced them. Nor
+// can it fetch other partitions on the same connection meanwhile, because the acknowledgement would then wait
+// for that long poll. With one fetcher, most writes on a slow disk would wait for a sync of another partition
+// before their own.
+const syncedFetchers = 8
+
+// fetcherShards applies num.replica.fetchers. Where the operator has set it, it also replaces syncedFetchers.
+func fetcherShards(c *config.Broker) fetcher.Shards {
+	shards := fetcher.Shards{Unsynced: c.Replication.Fetchers, Synced: syncedFetchers}
+	if c.IsSet("num.replica.fetchers") {
+		shards.Synced = c.Replication.Fetchers
+	}
+	return shards
 }
 
 // fetcherPeer applies replica.socket.receive.buffer.bytes where the operator has set it.
@@ -65,7 +82,7 @@ func fetcherPeer(o peer.Options, c *config.Broker) peer.Options {
 func (m *Manager) configureFetchers(c *config.Broker) {
 	m.followerThrottle.SetRate(c.Replication.FollowerThrottledRate)
 	m.env.fromLastTiered.Store(c.Tiering.FetchLastTieredOffset)
-	if !m.env.fetchers.SetShards(c.Replication.Fetchers) {
+	if !m.env.fetchers.SetShards(fetcherShards(c)) {
 		return
 	}
 	for _, p := range m.all() {

@@ -46,7 +46,7 @@ func (p *Partition) beginFollowingLocked(r *role) {
 		next.contradiction = p.following.contradiction
 	}
 	p.following = next
-	p.env.fetchers.Follow(fetcher.Assignment{Partition: p.id, Leader: r.leaderID, LeaderEpoch: r.leaderEpoch, Replica: p.following})
+	p.env.fetchers.Follow(fetcher.Assignment{Partition: p.id, Leader: r.leaderID, LeaderEpoch: r.leaderEpoch, Replica: next, Synced: r.settings.flushEach})
 }
 
 // followerSyncedLocked lets a fetcher go on that waits for a flush.

@@ -236,6 +236,7 @@ func TestFollowerWithAFullDiskGoesOnLater(t *testing.T) {
 type slowSyncs struct {
 	vfs.FS
 	proceed chan struct{}
+	within  string // a part of the paths whose syncs wait; "" for all segments
 }
 
 type slowSyncFile struct {
@@ -245,7 +246,7 @@ type slowSyncFile struct {
 
 func (s slowSyncs) Open(path string, mode vfs.Mode) (vfs.File, error) {
 	f, err := s.FS.Open(path, mode)
-	if err != nil || !strings.HasSuffix(path, ".log") {
+	if err != nil || !strings.HasSuffix(path, ".log") || !strings.Contains(path, s.within) {
 		return f, err
 	}
 	return slowSyncFile{File: f, proceed: s.proceed}, nil

@@ -168,8 +168,12 @@ func (p *Partition) configure(s *settings) {
 	var e effects
 	p.mu.Lock()
 	next := *p.role.Load()
+	changesFetcher := p.following != nil && next.settings.flushEach != s.flushEach
 	next.settings = s
 	p.role.Store(&next)
+	if changesFetcher {
+		p.beginFollowingLocked(&next)
+	}
 	p.announceLocked()
 	if next.phase == online {
 		next.log.SetConfig(s.log)

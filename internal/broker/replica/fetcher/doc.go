@@ -6,7 +6,7 @@
 //	pool.Unfollow(partition)
 //	pool.Close()
 //
-// A Pool has one Fetcher for each leader and shard (num.replica.fetchers). A Fetcher is a
+// A Pool has one Fetcher for each leader and shard (see Shards). A Fetcher is a
 // state machine without goroutines, sockets or a clock: Next builds the next request and
 // Handle applies its response. The pool runs each one in a loop over a peer.Client, unless
 // Options.Manual leaves that to a simulator.
@@ -22,8 +22,8 @@
 //  2. The fetch offset of a partition is the log end that Replica.Position reported. The
 //     leader takes it as an acknowledgement of everything below.
 //  3. A partition that waits (after an error, for the throttle or for a sync) leaves the
-//     fetch session, and no long poll outlasts its wait. It delays the others by at most
-//     syncGrace.
+//     fetch session, and no long poll outlasts its wait. A sync delays only the other
+//     synced partitions of its shard, and by at most syncGrace.
 //  4. An incremental request and its response cost time in proportion to the partitions
 //     that changed, not to those in the session.
 //  5. No decision depends on the iteration order of a map.

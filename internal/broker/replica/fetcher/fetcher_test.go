@@ -337,7 +337,7 @@ func TestThrottleHoldsBackOnlyReplicasThatAreCatchingUp(t *testing.T) {
 
 func TestPartitionsSpreadOverShardsAndFetchersEnd(t *testing.T) {
 	fx := newFixture(t)
-	fx.pool.SetShards(3)
+	fx.pool.SetShards(Shards{Unsynced: 3})
 	for n := range int32(60) {
 		fx.follow(3*n, "") // what one of three brokers leads
 	}

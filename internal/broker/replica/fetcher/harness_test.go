@@ -121,7 +121,7 @@ type fixture struct {
 func testOptions(c *cluster) Options {
 	return Options{
 		Self: 1, Cluster: c, Throttle: throttle.New(11, time.Second), Now: time.Now, Log: slog.New(slog.DiscardHandler),
-		Config: Config{Shards: 1, MaxWait: 500 * time.Millisecond, MinBytes: 1, MaxBytes: 1000, PartitionMaxBytes: 100, MaxBackoff: time.Second, Timeout: time.Minute},
+		Config: Config{Shards: Shards{Unsynced: 1, Synced: 1}, MaxWait: 500 * time.Millisecond, MinBytes: 1, MaxBytes: 1000, PartitionMaxBytes: 100, MaxBackoff: time.Second, Timeout: time.Minute},
 	}
 }
 

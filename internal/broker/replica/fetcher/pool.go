@@ -36,7 +36,7 @@ type Options struct {
 
 // Config holds the broker's settings for fetching.
 type Config struct {
-	Shards            int           // num.replica.fetchers, until Pool.SetShards
+	Shards            Shards        // until Pool.SetShards
 	MaxWait           time.Duration // replica.fetch.wait.max.ms
 	MinBytes          int32         // replica.fetch.min.bytes
 	MaxBytes          int32         // replica.fetch.response.max.bytes
@@ -63,7 +63,7 @@ type Pool struct {
 	requests atomic.Int64
 
 	mu       sync.Mutex
-	shards   int                     // guarded by mu
+	shards   Shards                  // guarded by mu
 	fetchers map[fetcherKey]*Fetcher // guarded by mu
 	assigned map[key]*assignment     // guarded by mu
 	closed   bool                    // guarded by mu
@@ -71,7 +71,16 @@ type Pool struct {
 
 type fetcherKey struct {
 	leader kafka.BrokerID
+	synced bool // the fetcher has the partitions with Assignment.Synced
 	shard  int
+}
+
+// Shards is the number of fetchers that each leader's partitions are spread over.
+type Shards struct {
+	Unsynced int
+	// Synced is for the partitions with Assignment.Synced. Their fetchers sync between two requests, and
+	// fetch nothing meanwhile, so they have no other partitions.
+	Synced int
 }
 
 // key names a partition as Fetch does.
@@ -92,7 +101,7 @@ type assignment struct {
 
 // NewPool returns a pool without fetchers.
 func NewPool(o Options) *Pool {
-	return &Pool{o: o, shards: max(1, o.Config.Shards), fetchers: map[fetcherKey]*Fetcher{}, assigned: map[key]*assignment{}}
+	return &Pool{o: o, shards: o.Config.Shards, fetchers: map[fetcherKey]*Fetcher{}, assigned: map[key]*assignment{}}
 }
 
 // Follow starts to fetch a partition. It replaces an earlier assignment of the partition,
@@ -104,7 +113,7 @@ func (p *Pool) Follow(a Assignment) {
 		return
 	}
 	k := keyOf(a.Partition)
-	next := &assignment{Assignment: a, fetcher: p.fetcherLocked(fetcherKey{leader: a.Leader, shard: p.shardLocked(k)})}
+	next := &assignment{Assignment: a, fetcher: p.fetcherLocked(p.fetcherKeyLocked(a))}
 	next.lag.Store(-1)
 	next.fetcher.assignments++
 	p.unfollowLocked(k)
@@ -148,19 +157,24 @@ func (p *Pool) Wake(partition kafka.TopicIDPartition) {
 
 // SetShards sets the number of fetchers for each leader and reports whether it changed. It
 // applies to partitions that are followed from now on.
-func (p *Pool) SetShards(n int) bool {
+func (p *Pool) SetShards(n Shards) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	before := p.shards
-	p.shards = max(1, n)
+	p.shards = n
 	return p.shards != before
 }
 
-// shardLocked spreads the partitions of each topic over the shards. It hashes the
+// fetcherKeyLocked spreads the partitions of each topic over the shards. It hashes the
 // partition number, because a leader's partitions are often a fixed stride apart.
-func (p *Pool) shardLocked(k key) int {
+func (p *Pool) fetcherKeyLocked(a Assignment) fetcherKey {
+	shards := p.shards.Unsynced
+	if a.Synced {
+		shards = p.shards.Synced
+	}
+	k := keyOf(a.Partition)
 	h := (binary.BigEndian.Uint64(k.topic[8:]) + uint64(k.partition)) * 0x9e3779b97f4a7c15
-	return int((h >> 32) * uint64(p.shards) >> 32)
+	return fetcherKey{leader: a.Leader, synced: a.Synced, shard: int((h >> 32) * uint64(max(1, shards)) >> 32)}
 }
 
 func (p *Pool) fetcherLocked(k fetcherKey) *Fetcher {
@@ -183,9 +197,19 @@ func (p *Pool) fetcherLocked(k fetcherKey) *Fetcher {
 func (p *Pool) Fetchers() []*Fetcher {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return slices.SortedFunc(maps.Values(p.fetchers), func(a, b *Fetcher) int {
-		return cmp.Or(cmp.Compare(a.key.leader, b.key.leader), cmp.Compare(a.key.shard, b.key.shard))
-	})
+	return slices.SortedFunc(maps.Values(p.fetchers), func(a, b *Fetcher) int { return a.key.compare(b.key) })
+}
+
+func (k fetcherKey) compare(other fetcherKey) int {
+	switch {
+	case k.leader != other.leader:
+		return cmp.Compare(k.leader, other.leader)
+	case k.synced == other.synced:
+		return cmp.Compare(k.shard, other.shard)
+	case k.synced:
+		return 1
+	}
+	return -1
 }
 
 // Close stops all fetchers and waits for their goroutines.

@@ -27,6 +27,8 @@ type Assignment struct {
 	Leader      kafka.BrokerID
 	LeaderEpoch kafka.LeaderEpoch
 	Replica     Replica
+	// Synced says that the replica syncs what it has appended before it reports its next position.
+	Synced bool
 }
 
 // Replica is the local log of one Assignment. One goroutine calls it at a time. The
