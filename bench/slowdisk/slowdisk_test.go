@@ -14,7 +14,7 @@ func TestOnlySyncsOfItsProcessesAreDelayedAndCounted(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer file.Close()
+	t.Cleanup(func() { _ = file.Close() })
 	d, err := New(delay)
 	if err != nil {
 		t.Fatal(err)

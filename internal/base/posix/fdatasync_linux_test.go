@@ -16,7 +16,7 @@ func TestFdatasyncReturnsTheKernelsResultWhileTheCollectorRuns(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer file.Close()
+	t.Cleanup(func() { _ = file.Close() })
 	var callers sync.WaitGroup
 	for range 4 {
 		callers.Go(func() {
