@@ -34,7 +34,7 @@ type flags struct {
 func parseFlags() flags {
 	var f flags
 	flag.BoolVar(&f.quick, "quick", false, "a smoke test of a few minutes: one pair, short runs, one life of each server for most workloads; Apache Kafka is not warm")
-	flag.StringVar(&f.only, "only", "", "workloads whose name begins with one of these, separated by commas")
+	flag.StringVar(&f.only, "only", "", "workloads whose name begins with one of these, separated by commas; $ matches the end of a name")
 	flag.IntVar(&f.pairs, "pairs", 0, "pairs of runs (default 5, with -quick 1)")
 	flag.StringVar(&f.dir, "dir", os.TempDir(), "where the servers' directories are made")
 	flag.DurationVar(&f.settle, "settle", 0, "how long to wait before each measurement for others to leave the machine alone")
@@ -100,12 +100,12 @@ func (f flags) prepareOutputs() error {
 	return nil
 }
 
-// choose returns the workloads whose names begin with one of a list.
+// choose returns the workloads whose names begin with one of a list. A "$" matches the end of a name.
 func choose(only string) []workload {
 	var chosen []workload
 	for _, w := range workloads() {
 		for prefix := range strings.SplitSeq(only, ",") {
-			if strings.HasPrefix(w.name, prefix) {
+			if strings.HasPrefix(w.name+"$", prefix) {
 				chosen = append(chosen, w)
 				break
 			}

@@ -37,10 +37,10 @@ func TestQuickRunsShareOneLife(t *testing.T) {
 
 func TestOnlyChoosesByBeginning(t *testing.T) {
 	var names []string
-	for _, w := range choose("swap-k,produce-16k") {
+	for _, w := range choose("swap-k,produce-16k,transactions$") {
 		names = append(names, w.name)
 	}
-	if !slices.Equal(names, []string{"produce-16k-acks1", "produce-16k-all", "swap-killed"}) {
+	if !slices.Equal(names, []string{"produce-16k-acks1", "produce-16k-all", "transactions", "swap-killed"}) {
 		t.Error(names)
 	}
 	if n := len(choose("")); n != len(workloads()) {
