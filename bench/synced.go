@@ -92,13 +92,14 @@ func syncSetting(synced bool) map[string]string {
 
 // warmUpSyncing has a JVM compile the code of writes with and without syncs.
 func (s *side) warmUpSyncing() error {
-	round := func(synced bool) error {
+	// Synced rounds are shorter, because Apache Kafka takes only about 300 such requests a second on the slow disk.
+	round := func(synced bool, requests int) error {
 		return s.onTopicWith(clusterPartitions, syncSetting(synced), func(_ string, topic load.Topic) error {
-			_, err := closedLoop(topic, s.pick(10_000, 2_000)).Run()
+			_, err := closedLoop(topic, requests).Run()
 			return err
 		})
 	}
-	return s.warmUp(s.cluster.Nodes[0], func() error { return errors.Join(round(false), round(true)) })
+	return s.warmUp(s.cluster.Nodes[0], func() error { return errors.Join(round(false, s.pick(10_000, 2_000)), round(true, 2_000)) })
 }
 
 // closedLoop writes 16 KiB batches at full speed, with a connection for each partition.
