@@ -113,6 +113,7 @@
 //	follower.go            the follower role: appending what the leader sent
 //	missed_deletes.go      tombstones and markers that a follower may have missed
 //	fetchers.go            the pool of fetchers and its settings
+//	fetcher_count.go       how many fetchers a follower uses for each leader
 //	truncate.go            truncation
 //	full_tail.go           a full follower that drops its uncommitted records
 //	rebuild.go             a follower that continues after a remote segment

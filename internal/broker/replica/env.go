@@ -42,6 +42,7 @@ type env struct {
 	log         *slog.Logger
 	lag         time.Duration       // replica.lag.time.max.ms
 	flushed     func(time.Duration) // Options.Flushed
+	syncedWrite func(time.Duration) // Manager.noteSyncedWrite
 	count       counters
 	image       *atomic.Pointer[image.Image]  // Manager.image
 	cluster     atomic.Pointer[image.Cluster] // ahead of image while Apply runs

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"strconv"
+	"time"
 
 	"barnabas/internal/broker/replica/fetcher"
 	"barnabas/internal/broker/replica/throttle"
@@ -27,32 +28,16 @@ func (m *Manager) openFetchers() {
 		checkpoints = o.Remote.Checkpoints
 	}
 	m.env.fromLastTiered.Store(o.Config.Tiering.FetchLastTieredOffset)
+	m.env.syncedWrite = m.noteSyncedWrite
 	m.env.fetchers = fetcher.NewPool(fetcher.Options{
 		Self: o.ID, ClusterID: o.ClusterID, Cluster: newClusterView(m), Throttle: m.followerThrottle,
 		Peer: fetcherPeer(o.Peer, o.Config), Now: o.Now, Log: o.Log, Manual: o.ManualFetchers, Checkpoints: checkpoints,
 		Config: fetcher.Config{
-			Shards: fetcherShards(o.Config), MaxWait: c.FetchMaxWait, MinBytes: int32(c.FetchMinBytes),
+			Shards: m.fetcherCount.shards(o.Config), MaxWait: c.FetchMaxWait, MinBytes: int32(c.FetchMinBytes),
 			MaxBytes: int32(c.FetchResponseMaxBytes), PartitionMaxBytes: int32(c.FetchMaxBytes),
 			MaxBackoff: c.FetchBackoff, Timeout: c.SocketTimeout,
 		},
 	})
-}
-
-// syncedFetchers is the default number of fetchers for each leader's partitions with flush.messages=1.
-//
-// A follower acknowledges records with its next fetch, so it cannot send that before it has synced them. Nor
-// can it fetch other partitions on the same connection meanwhile, because the acknowledgement would then wait
-// for that long poll. With one fetcher, most writes on a slow disk would wait for a sync of another partition
-// before their own.
-const syncedFetchers = 8
-
-// fetcherShards applies num.replica.fetchers. Where the operator has set it, it also replaces syncedFetchers.
-func fetcherShards(c *config.Broker) fetcher.Shards {
-	shards := fetcher.Shards{Unsynced: c.Replication.Fetchers, Synced: syncedFetchers}
-	if c.IsSet("num.replica.fetchers") {
-		shards.Synced = c.Replication.Fetchers
-	}
-	return shards
 }
 
 // fetcherPeer applies replica.socket.receive.buffer.bytes where the operator has set it.
@@ -82,13 +67,30 @@ func fetcherPeer(o peer.Options, c *config.Broker) peer.Options {
 func (m *Manager) configureFetchers(c *config.Broker) {
 	m.followerThrottle.SetRate(c.Replication.FollowerThrottledRate)
 	m.env.fromLastTiered.Store(c.Tiering.FetchLastTieredOffset)
-	if !m.env.fetchers.SetShards(fetcherShards(c)) {
+	m.reassignFetchers()
+}
+
+// noteSyncedWrite takes the duration of a sync of a partition with flush.messages=1. The caller holds no lock.
+func (m *Manager) noteSyncedWrite(took time.Duration) {
+	if m.fetcherCount.noteSync(took) {
+		m.reassignFetchers()
+	}
+}
+
+// reassignFetchers spreads the followed partitions again if their number of fetchers has changed.
+func (m *Manager) reassignFetchers() {
+	m.reassigning.Lock()
+	defer m.reassigning.Unlock()
+	next := m.fetcherCount.shards(m.config())
+	before := m.env.fetchers.SetShards(next)
+	if before == next {
 		return
 	}
 	for _, p := range m.all() {
 		p.mu.Lock()
-		if p.following != nil {
-			p.beginFollowingLocked(p.role.Load())
+		r := p.role.Load()
+		if p.following != nil && before.For(r.settings.flushEach) != next.For(r.settings.flushEach) {
+			p.beginFollowingLocked(r)
 		}
 		p.mu.Unlock()
 	}

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"errors"
+	"time"
 
 	"barnabas/internal/broker/replica/purgatory"
 	"barnabas/internal/protocol/kafka"
@@ -23,6 +24,7 @@ func (t *flushTask) Run() {
 	}
 	f, dirty := r.log.BeginFlush(p.flushWanted)
 	p.mu.Unlock()
+	var took time.Duration
 	if dirty {
 		begun := p.env.now()
 		if err := f.Sync(); err != nil && p.role.Load().log == r.log {
@@ -37,8 +39,9 @@ func (t *flushTask) Run() {
 			p.mu.Unlock()
 			return
 		}
+		took = p.env.now().Sub(begun)
 		if p.env.flushed != nil {
-			p.env.flushed(p.env.now().Sub(begun))
+			p.env.flushed(took)
 		}
 	}
 	var e effects
@@ -71,6 +74,9 @@ func (t *flushTask) Run() {
 	p.settle(e, &woken)
 	synced.Complete(kafka.ErrNone)
 	p.env.wake(&woken)
+	if dirty && r.settings.flushEach {
+		p.env.syncedWrite(took)
+	}
 }
 
 // flushEndedLocked notes that no flush is under way.

@@ -111,6 +111,9 @@ type Manager struct {
 	isrCheck isrCheck
 
 	followerThrottle *throttle.Limiter
+	fetcherCount     fetcherCount
+	// reassigning is held by reassignFetchers.
+	reassigning sync.Mutex
 
 	broker     atomic.Pointer[config.Broker]
 	image      atomic.Pointer[image.Image] // as far as it is applied

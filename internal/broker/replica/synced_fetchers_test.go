@@ -63,3 +63,48 @@ func TestNumReplicaFetchersAlsoLimitsTheFetchersOfSyncedPartitions(t *testing.T)
 		c.produce(1, -1, batch(1, nil))
 	})
 }
+
+func TestAFollowerWithAFastDiskChangesToOneSyncedFetcher(t *testing.T) {
+	inCluster(t, 2, nil, func(c *cluster) {
+		c.start(1)
+		c.start(2)
+		c.create("a", 30, "flush.messages=1")
+		for range syncSample + 10 { // replication goes on after the change
+			c.produce(1, -1, batch(1, nil))
+		}
+		if n := c.member(2).m.FetcherStats().Fetchers; n != 1 {
+			t.Errorf("%d fetchers after syncs that took no time", n)
+		}
+	})
+}
+
+func TestADiskIsFastIfHalfOfASampleIs(t *testing.T) {
+	var count fetcherCount
+	sample := func(fast int) (changes int) {
+		for i := range syncSample {
+			took := fastSync
+			if i < fast {
+				took--
+			}
+			if count.noteSync(took) {
+				changes++
+			}
+		}
+		return changes
+	}
+	for i, step := range []struct {
+		fastSyncs, changes int
+		fastDisk           bool
+	}{
+		{fastSyncs: syncSample/2 - 1},
+		{fastSyncs: syncSample/2 - 1}, // samples do not add up
+		{fastSyncs: syncSample / 2, changes: 1, fastDisk: true},
+		{fastSyncs: 0, fastDisk: true},
+		{fastSyncs: syncSample, fastDisk: true},
+	} {
+		changes := sample(step.fastSyncs)
+		if changes != step.changes || count.fastDisk.Load() != step.fastDisk {
+			t.Errorf("sample %d: %d changes, and a fast disk is %v; want %+v", i, changes, count.fastDisk.Load(), step)
+		}
+	}
+}

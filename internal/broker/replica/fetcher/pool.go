@@ -83,6 +83,14 @@ type Shards struct {
 	Synced int
 }
 
+// For returns the number of fetchers for partitions whose Assignment.Synced has the given value.
+func (s Shards) For(synced bool) int {
+	if synced {
+		return s.Synced
+	}
+	return s.Unsynced
+}
+
 // key names a partition as Fetch does.
 type key struct {
 	topic     kafka.UUID
@@ -155,23 +163,20 @@ func (p *Pool) Wake(partition kafka.TopicIDPartition) {
 	}
 }
 
-// SetShards sets the number of fetchers for each leader and reports whether it changed. It
+// SetShards sets the number of fetchers for each leader and returns the previous one. It
 // applies to partitions that are followed from now on.
-func (p *Pool) SetShards(n Shards) bool {
+func (p *Pool) SetShards(n Shards) Shards {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	before := p.shards
 	p.shards = n
-	return p.shards != before
+	return before
 }
 
 // fetcherKeyLocked spreads the partitions of each topic over the shards. It hashes the
 // partition number, because a leader's partitions are often a fixed stride apart.
 func (p *Pool) fetcherKeyLocked(a Assignment) fetcherKey {
-	shards := p.shards.Unsynced
-	if a.Synced {
-		shards = p.shards.Synced
-	}
+	shards := p.shards.For(a.Synced)
 	k := keyOf(a.Partition)
 	h := (binary.BigEndian.Uint64(k.topic[8:]) + uint64(k.partition)) * 0x9e3779b97f4a7c15
 	return fetcherKey{leader: a.Leader, synced: a.Synced, shard: int((h >> 32) * uint64(max(1, shards)) >> 32)}
