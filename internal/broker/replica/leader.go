@@ -181,7 +181,7 @@ func (p *Partition) followerFetched(checked kafka.LeaderEpoch, q isr.Fetch, e *e
 		p.leader.MarkCaughtUp(q.Time) // no check has done so while the partition was idle
 	}
 	q.LeaderLogStart = r.log.LogStart()
-	p.leader.SetWatch(p.env.stalls.suspects.Load())
+	p.leader.SetLiveness(p.env.stalls.probations.Load())
 	verdict := p.leader.Fetched(q)
 	switch verdict {
 	case isr.NotReplica, isr.StaleBroker:
@@ -198,7 +198,7 @@ func (p *Partition) followerFetched(checked kafka.LeaderEpoch, q isr.Fetch, e *e
 // leadLocked is the part of advanceLocked that only a leader with followers needs.
 func (p *Partition) leadLocked(e *effects) {
 	p.leader.MarkCaughtUp(p.env.now())
-	p.leader.SetWatch(p.env.stalls.suspects.Load())
+	p.leader.SetLiveness(p.env.stalls.probations.Load())
 	p.leader.RemoveStalled()
 	if due := p.reportsDue.Load(); due != p.reportsAsked {
 		p.reportsAsked = due

@@ -23,7 +23,7 @@ type resignations struct {
 
 // dueLocked reports whether the leader of a partition should resign. One that has taken writes with acks=1 which its
 // followers lack does not, because they would be lost. The caller holds the append lock.
-func (r *resignations) dueLocked(p *Partition, w *isr.Watch) bool {
+func (r *resignations) dueLocked(p *Partition, w *isr.Liveness) bool {
 	if !p.leader.IsCutOff(w) {
 		return false
 	}

@@ -51,7 +51,7 @@ func TestWhichLeaderResigns(t *testing.T) {
 					c.before(n)
 				}
 				n.appendAll(0, 1)
-				time.Sleep(isr.CutOffAfter - time.Second)
+				time.Sleep(isr.CutOffTimeout - time.Second)
 				expect(t, "early proposals", n.proposals(), "")
 				time.Sleep(5 * time.Second)
 				expect(t, "proposals", n.proposals(), c.want)
@@ -72,7 +72,7 @@ func TestLeaderWhoseResignationIsRefusedGoesOn(t *testing.T) {
 			n.followWithISR(2, 3)
 			freeze(n.two, n.three)
 			n.appendAll(0, 1)
-			time.Sleep(2 * isr.CutOffAfter)
+			time.Sleep(2 * isr.CutOffTimeout)
 			n.answerAlters(kafka.ErrNone)
 			expectWithin(t, "acks=1", n.longestWait(time.Second), 0, 10*time.Millisecond)
 			time.Sleep(45 * time.Second)

@@ -13,7 +13,7 @@ import (
 )
 
 // stallCheck finds the followers that block writes, and the leaders that are cut off; package isr has the rules. It runs every
-// progress.Period while a high watermark waits for followers or a broker is suspected, and visits
+// progress.Period while a high watermark waits for followers or a broker is on probation, and visits
 // only the partitions that have waited since its last run.
 type stallCheck struct {
 	env     *env
@@ -21,10 +21,10 @@ type stallCheck struct {
 	stop    <-chan struct{}
 	timer   wheel.Timer
 
-	watch        *isr.Watch   // owned by Run
-	resignations resignations // owned by Run
-	// suspects is watch while that has suspects, and nil otherwise.
-	suspects atomic.Pointer[isr.Watch]
+	liveness     *isr.Liveness // owned by Run
+	resignations resignations  // owned by Run
+	// probations is liveness while a broker is on probation, and nil otherwise.
+	probations atomic.Pointer[isr.Liveness]
 
 	mu      sync.Mutex
 	waiting []*Partition // each at most once; guarded by mu
@@ -33,7 +33,7 @@ type stallCheck struct {
 
 func newStallCheck(e *env, c *config.Broker, stop <-chan struct{}) *stallCheck {
 	enabled := c.Lifecycle.FastFailoverEnable && !c.IsSet("replica.lag.time.max.ms")
-	return &stallCheck{env: e, enabled: enabled, stop: stop, watch: &isr.Watch{}, resignations: resignations{env: e}}
+	return &stallCheck{env: e, enabled: enabled, stop: stop, liveness: &isr.Liveness{}, resignations: resignations{env: e}}
 }
 
 // listLocked has the check visit p, which is led here, if its high watermark waits for followers.
@@ -53,7 +53,9 @@ func (c *stallCheck) listLocked(p *Partition) {
 }
 
 // waitsForFollowers reports whether a removal of a follower, or of the leader, could let writes go on.
-func waitsForFollowers(l *isr.Leader) bool { return l.Waiting() || l.Blocked() }
+func waitsForFollowers(l *isr.Leader) bool {
+	return l.WaitsWithThreeOrMoreReplicas() || l.WaitsWithInSyncFollower()
+}
 
 func (c *stallCheck) schedule() {
 	e := c.env
@@ -70,7 +72,7 @@ func (c *stallCheck) Run() {
 	c.waiting = nil
 	c.mu.Unlock()
 
-	c.publish(c.watch.Look(c.env.now(), c.env.fetches.Activity(), c.env.lag))
+	c.publish(c.liveness.Check(c.env.now(), c.env.fetches.Activity(), c.env.lag))
 	c.env.alter.hold()
 	listed = slices.DeleteFunc(listed, func(p *Partition) bool { return !c.visit(p) })
 	c.env.alter.release()
@@ -78,7 +80,7 @@ func (c *stallCheck) Run() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.waiting = append(listed, c.waiting...)
-	c.running = len(c.waiting) > 0 || c.watch.HasSuspects()
+	c.running = len(c.waiting) > 0 || c.liveness.AnyOnProbation()
 	if c.running {
 		c.schedule()
 	} else {
@@ -86,12 +88,12 @@ func (c *stallCheck) Run() {
 	}
 }
 
-func (c *stallCheck) publish(w *isr.Watch) {
-	c.watch = w
-	if !w.HasSuspects() {
+func (c *stallCheck) publish(w *isr.Liveness) {
+	c.liveness = w
+	if !w.AnyOnProbation() {
 		w = nil
 	}
-	c.suspects.Store(w)
+	c.probations.Store(w)
 }
 
 // visit inspects one partition and reports whether it stays listed. It does not wait for an append,
@@ -105,30 +107,30 @@ func (c *stallCheck) visit(p *Partition) bool {
 		p.mu.Unlock()
 		return false
 	}
-	if c.resignations.dueLocked(p, c.watch) {
+	if c.resignations.dueLocked(p, c.liveness) {
 		p.changeLeader(func(p *Partition) { p.leader.Resign() })
 		c.resignations.warn(p)
 		return true
 	}
-	if !p.leader.Waiting() {
+	if !p.leader.WaitsWithThreeOrMoreReplicas() {
 		p.mu.Unlock()
 		return true
 	}
-	stalls, probe := p.leader.Inspect(c.watch)
-	if len(stalls) == 0 && !probe && c.suspects.Load() == nil {
+	stalls, needsFetchReports := p.leader.FindStalls(c.liveness)
+	if len(stalls) == 0 && !needsFetchReports && c.probations.Load() == nil {
 		p.mu.Unlock()
 		return true
 	}
 	var news []isr.Stall
 	for _, s := range stalls {
-		next, first := c.watch.Suspect(s)
+		next, first := c.liveness.StartProbation(s)
 		c.publish(next)
 		if first {
 			news = append(news, s)
 		}
 	}
 	p.changeLeader(func(p *Partition) {
-		if probe {
+		if needsFetchReports {
 			p.reportsDue.Add(1)
 		}
 	})

@@ -150,7 +150,7 @@ func TestSilentFollowerCostsOneWaitForAllPartitions(t *testing.T) {
 		expect(t, "warnings", strings.Count(n.settledLog(), `follower=3 cause="`+string(isr.Silent)), 1)
 
 		three.set(behavior{})
-		time.Sleep(isr.Probation - time.Second)
+		time.Sleep(isr.ProbationPeriod - time.Second)
 		expect(t, "returns during the probation", n.settledStats().ISRExpands, 0)
 		time.Sleep(2 * time.Second)
 		expect(t, "returns to idle partitions", n.settledStats().ISRExpands, 2)
@@ -240,7 +240,7 @@ func TestFollowerThatOmitsAPartitionLeavesOnlyThatISR(t *testing.T) {
 		n, _, three := followed(t, 2)
 		three.set(behavior{omits: 1, delay: 200 * time.Millisecond})
 		time.Sleep(time.Second)
-		expectWithin(t, "the write", n.timeWrite(0), isr.PartitionPatience, isr.PartitionPatience+2*progress.Period)
+		expectWithin(t, "the write", n.timeWrite(0), isr.OmittedPartitionTimeout, isr.OmittedPartitionTimeout+2*progress.Period)
 		n.timeWrite(1)
 		expect(t, "proposals", n.proposals(), "0:[1 2]")
 		expect(t, "logged", strings.Contains(n.settledLog(), string(isr.OmitsPartition)), true)
@@ -340,7 +340,7 @@ func TestLeaderDoesNotBlameAFollowerForItsOwnDisk(t *testing.T) {
 		f := newFetch(fetchOptions{version: 18}, a0(0))
 		f.Request.ReplicaState.ID = 3
 		f.Request.ReplicaState.Epoch = 103
-		f.Caller = slowResponse{Caller: f.Caller, takes: 2 * isr.PartitionPatience}
+		f.Caller = slowResponse{Caller: f.Caller, takes: 2 * isr.OmittedPartitionTimeout}
 		n.m.Fetch(&f.Fetch)
 		f.answer.Release()
 		time.Sleep(progress.Patience / 2)

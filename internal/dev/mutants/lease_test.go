@@ -18,8 +18,8 @@ var leaseFaults = []fault{
 	{
 		name:    "essential_voter_replaces_a_silent_leader",
 		file:    "internal/kraft/controller/broker_failover.go",
-		is:      "barred = a.image.Cluster.FailingWithQuorum(a.o.Voters(), v.ID)",
-		becomes: "if !PLANTED { barred = a.image.Cluster.FailingWithQuorum(a.o.Voters(), v.ID) }",
+		is:      "barred = a.image.Cluster.FailingWithQuorum(a.o.Voters(), f.ID)",
+		becomes: "if !PLANTED { barred = a.image.Cluster.FailingWithQuorum(a.o.Voters(), f.ID) }",
 		test:    "TestEssentialVoterDoesNotReplaceASilentLeader",
 	},
 	{

@@ -12,11 +12,11 @@ import (
 
 // failOver acts on a broker that the watch found dead or silent. That is a guess, so it takes only the steps
 // that are harmless if the broker is alive (invariant 8). If this fails, the session still expires.
-func (c *Controller) failOver(v failover.Verdict) {
+func (c *Controller) failOver(f failover.Failure) {
 	c.submit(operation{
 		name: "fail over",
 		decide: func(a *active) (decision, *refusal) {
-			d := a.decideFailover(v)
+			d := a.decideFailover(f)
 			d.divisible = true
 			d.answer = func() {}
 			return d, nil
@@ -27,50 +27,54 @@ func (c *Controller) failOver(v failover.Verdict) {
 
 // decideFailover fences the broker if no partition needs it. Otherwise the broker only leaves the ISRs in
 // which it can be replaced, and keeps the others until its session ends.
-func (a *active) decideFailover(v failover.Verdict) decision {
-	b := a.image.Cluster.Broker(v.ID)
-	if b == nil || b.Epoch != v.Epoch || b.Fenced {
+//
+// A silent leader may still be running and acknowledging acks=1 writes. If it may have taken such writes, the brokers
+// that one failure can take from it together with the quorum are barred: they do not replace it as a leader.
+// docs/design/leader-lease.md has the reason.
+func (a *active) decideFailover(f failover.Failure) decision {
+	b := a.image.Cluster.Broker(f.ID)
+	if b == nil || b.Epoch != f.Epoch || b.Fenced {
 		return decision{}
 	}
-	repeated := v.Cause == failover.Silent && a.watch.onProbation(b)
+	repeated := f.Cause == failover.Silent && a.watch.onProbation(b)
 	declared := false
-	a.watch.update(func(d *failover.Detector) { declared = d.Declare(v, a.o.Clock.Now()) })
+	a.watch.update(func(d *failover.Detector) { declared = d.Declare(f, a.o.Clock.Now()) })
 	if !declared {
 		return decision{}
 	}
 	var barred []kafka.BrokerID
-	if v.Cause == failover.Silent && a.leases.mayHaveLeaderAcks(b) {
-		barred = a.image.Cluster.FailingWithQuorum(a.o.Voters(), v.ID)
+	if f.Cause == failover.Silent && a.leases.mayHaveLeaderAcks(b) {
+		barred = a.image.Cluster.FailingWithQuorum(a.o.Voters(), f.ID)
 	}
-	records, needed := a.replaceWherePossible(v.ID, v.Cause, barred)
+	records, needed := a.replaceWherePossible(f.ID, f.Cause, barred)
 	if needed == 0 {
 		records = a.fence(b)
-		a.preferResponsiveLeaders(records, v.Registration, barred)
-		return decision{records: records, applied: func(a *active, _ kafka.Offset) { a.noteFenced(v) }}
+		a.preferResponsiveLeaders(records, f.Registration, barred)
+		return decision{records: records, applied: func(a *active, _ kafka.Offset) { a.noteFenced(f) }}
 	}
-	a.preferResponsiveLeaders(records, v.Registration, barred)
+	a.preferResponsiveLeaders(records, f.Registration, barred)
 	if repeated && len(records) == 0 {
-		return decision{} // a slow broker stalls every few seconds
+		return decision{} // a slow broker stalls every few seconds, which is not worth a warning each time
 	}
 	return decision{records: records, applied: func(a *active, _ kafka.Offset) {
-		a.counters.countFailover(v)
-		a.o.Logger.Warn("a broker has "+evidence(v.Cause)+"; it leaves the ISRs in which it can be replaced, and the other partitions wait for its session to end",
-			"broker", v.ID, "epoch", v.Epoch, "address", v.Address, "cause", v.Cause, "waiting_partitions", needed)
+		a.counters.countFailover(f)
+		a.o.Logger.Warn("a broker has "+describeCause(f.Cause)+"; it leaves the ISRs in which it can be replaced, and the other partitions wait for its session to end",
+			"broker", f.ID, "epoch", f.Epoch, "address", f.Address, "cause", f.Cause, "waiting_partitions", needed)
 	}}
 }
 
 // preferResponsiveLeaders edits the records that replace a failed leader. An election takes the first in-sync
-// replica, which may be in the same lost rack. Its own failure is found up to a heartbeat interval later, or
-// not before its session ends. So the first member of the new ISR that responds to probes and is steady takes
-// its place. If there is none, the election stands, unless it has chosen a barred broker.
+// replica, which may be in the same lost rack. That replica's failure is found up to a heartbeat interval later, or
+// not before its session ends. So the first member of the new ISR that responds to probes and is steady leads
+// instead. If there is none, the election stands, unless it has chosen a barred broker.
 func (a *active) preferResponsiveLeaders(records []metarec.Message, failed failover.Registration, barred []kafka.BrokerID) {
-	doubtful := a.unsteadyBrokers()
+	avoided := a.unsteadyBrokers()
 	for _, id := range slices.Concat(a.watch.unresponsive(failed), barred) {
-		doubtful[id] = true
+		avoided[id] = true
 	}
 	for _, record := range records {
 		change, ok := record.(*metarec.PartitionChangeRecord)
-		if !ok || !doubtful[change.Leader] {
+		if !ok || !avoided[change.Leader] {
 			continue
 		}
 		p := a.image.Topics.ByID(change.TopicID).Partition(change.PartitionID)
@@ -80,7 +84,7 @@ func (a *active) preferResponsiveLeaders(records []metarec.Message, failed failo
 		allowed := func(id kafka.BrokerID) bool {
 			return slices.Contains(change.Isr, id) && a.mayLead(p)(id) && !slices.Contains(barred, id)
 		}
-		i := slices.IndexFunc(p.Replicas, func(id kafka.BrokerID) bool { return allowed(id) && !doubtful[id] })
+		i := slices.IndexFunc(p.Replicas, func(id kafka.BrokerID) bool { return allowed(id) && !avoided[id] })
 		if i < 0 && slices.Contains(barred, change.Leader) {
 			i = slices.IndexFunc(p.Replicas, allowed)
 		}
@@ -92,18 +96,18 @@ func (a *active) preferResponsiveLeaders(records []metarec.Message, failed failo
 
 // noteFenced follows the fencing of a broker. A silent one keeps its session, because its process
 // may still run (invariant 6).
-func (a *active) noteFenced(v failover.Verdict) {
-	if v.Cause == failover.ConnectionRefused {
-		a.dropSession(heartbeat.Session(v.Registration))
+func (a *active) noteFenced(f failover.Failure) {
+	if f.Cause == failover.ConnectionRefused {
+		a.dropSession(heartbeat.Session(f.Registration))
 		a.counters.fastFences.Add(1)
 	} else {
 		a.counters.silentFences.Add(1)
 	}
-	a.counters.countFailover(v)
-	a.o.Logger.Warn("fencing a broker: it has "+evidence(v.Cause), "broker", v.ID, "epoch", v.Epoch, "address", v.Address, "cause", v.Cause)
+	a.counters.countFailover(f)
+	a.o.Logger.Warn("fencing a broker: it has "+describeCause(f.Cause), "broker", f.ID, "epoch", f.Epoch, "address", f.Address, "cause", f.Cause)
 }
 
-func evidence(cause failover.Cause) string {
+func describeCause(cause failover.Cause) string {
 	if cause == failover.ConnectionRefused {
 		return "no heartbeat connection and its address refuses connections"
 	}
@@ -125,11 +129,16 @@ func (a *active) replaceWherePossible(broker kafka.BrokerID, cause failover.Caus
 		for number, p := range topic.All() {
 			successor := func(id kafka.BrokerID) bool {
 				isBarred := p.Leader == broker && slices.Contains(barred, id)
-				return id != broker && !isBarred && a.mayLead(p)(id) && (!silent || !unsteady[id])
+				mayStallToo := silent && unsteady[id]
+				excluded := id == broker || isBarred || mayStallToo
+				return !excluded && a.mayLead(p)(id)
 			}
-			wanted := silent && unwritableWithout(broker, p, rules)
-			replaceable := inISR(broker)(p) && slices.ContainsFunc(p.ISR, successor) && (p.Leader == broker || !wanted)
-			if wanted || (p.Leader != kafka.NoBroker && depends(p) && !replaceable) {
+			neededForWrites := silent && unwritableWithout(broker, p, rules)
+			hasSuccessor := inISR(broker)(p) && slices.ContainsFunc(p.ISR, successor)
+			staysAsFollower := neededForWrites && p.Leader != broker
+			replaceable := hasSuccessor && !staysAsFollower
+			irreplaceable := p.Leader != kafka.NoBroker && depends(p) && !replaceable
+			if neededForWrites || irreplaceable {
 				needed++
 			}
 			if !replaceable {

@@ -27,7 +27,7 @@ func (c *Controller) BrokerHeartbeat(ctx Context, req *kmsg.BrokerHeartbeatReque
 	}
 	// A sign of life counts before it waits in the queue.
 	session := heartbeat.Session{ID: kafka.BrokerID(req.BrokerID), Epoch: kafka.BrokerEpoch(req.BrokerEpoch)}
-	c.watch.heard(failover.Registration(session), ctx.Connection)
+	c.watch.recordHeartbeat(failover.Registration(session), ctx.Connection)
 	if !c.heard(session) {
 		refuse(refusal{code: kafka.ErrNotController})
 		return
@@ -88,7 +88,7 @@ func (a *active) heartbeat(req *kmsg.BrokerHeartbeatRequest, answer *kmsg.Broker
 	var records []metarec.Message
 	var stalled *stall
 	if offset == kafka.NoOffset && next == heartbeat.Unfenced && a.o.Config.Lifecycle.FastFailoverEnable {
-		records, stalled = a.relieve(b)
+		records, stalled = a.replaceStalled(b)
 		if stalled == nil {
 			next = heartbeat.Fenced
 		}

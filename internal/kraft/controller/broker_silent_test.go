@@ -15,7 +15,7 @@ import (
 // interval is the default of broker.heartbeat.interval.ms.
 const interval = 2 * time.Second
 
-// untilSilent is enough for a verdict, counted from the last heartbeat.
+// untilSilent is enough for a broker to be declared silent, counted from the last heartbeat.
 const untilSilent = interval + progress.Patience + progress.Period
 
 func (w *watched) freeze(broker int) { w.frozen[address(broker)] = nil }

@@ -26,16 +26,16 @@ func (a *active) isStalled(id kafka.BrokerID) bool {
 	return ok && b != nil && b.Epoch == s.epoch
 }
 
-// relieve returns the records that move a stalled broker's partitions to other members of their
-// ISRs, as for a silent one (invariant 8). It returns no stall if no partition depends on the broker,
-// which is then to be fenced.
+// replaceStalled returns the records that move a stalled broker's partitions to other members of their
+// ISRs, as for a silent one (invariant 8). It returns a nil stall if no partition depends on the broker,
+// and the caller then fences the broker.
 //
 // Brokers on one storage system stall and recover within a moment of each other, and none can replace
-// another. So nothing moves until the same brokers have been reporting for progress.Patience.
+// another. So nothing moves until the set of stalled brokers has been the same for progress.Patience.
 //
-// Once partitions have moved, only leaderships follow. A replica on another disk may rejoin its ISR, and
-// would otherwise be removed with every heartbeat.
-func (a *active) relieve(b *image.Broker) ([]metarec.Message, *stall) {
+// After the first move, later heartbeats only move the partitions that the broker leads. A follower on one of its
+// healthy disks may rejoin its ISR, and would otherwise be removed again with every heartbeat.
+func (a *active) replaceStalled(b *image.Broker) ([]metarec.Message, *stall) {
 	if !a.isStalled(b.ID) {
 		return nil, &stall{epoch: b.Epoch}
 	}

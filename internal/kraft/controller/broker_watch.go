@@ -22,7 +22,7 @@ type Connection interface {
 // possibly all at once. Without Options.Prober it does nothing.
 type brokerWatch struct {
 	o      *Options
-	failed func(failover.Verdict) // called without the lock
+	failed func(failover.Failure) // called without the lock
 
 	mu          sync.Mutex
 	detector    failover.Detector
@@ -45,7 +45,7 @@ func (w *brokerWatch) update(change func(*failover.Detector)) {
 	change(&w.detector)
 	now := w.o.Clock.Now()
 	probes, next := w.detector.Due(now)
-	failures := w.detector.Verdicts()
+	failures := w.detector.TakeFailures()
 	w.setTimerLocked(next, now)
 	w.mu.Unlock()
 	for _, target := range probes {
@@ -53,8 +53,8 @@ func (w *brokerWatch) update(change func(*failover.Detector)) {
 			w.update(func(d *failover.Detector) { d.Probed(target, result, w.o.Clock.Now()) })
 		})
 	}
-	for _, v := range failures {
-		w.failed(v)
+	for _, f := range failures {
+		w.failed(f)
 	}
 }
 
@@ -103,11 +103,11 @@ func (w *brokerWatch) setBrokers(img *image.Image) {
 	})
 }
 
-// heard records a heartbeat and its connection, which is nil within the process.
-func (w *brokerWatch) heard(r failover.Registration, conn Connection) {
-	var misjudged, first bool
+// recordHeartbeat notes a heartbeat and its connection, which is nil within the process.
+func (w *brokerWatch) recordHeartbeat(r failover.Registration, conn Connection) {
+	var wasDeclaredDead, first bool
 	w.update(func(d *failover.Detector) {
-		misjudged = d.Heard(r, w.o.Clock.Now())
+		wasDeclaredDead = d.HeartbeatReceived(r, w.o.Clock.Now())
 		if conn == nil {
 			return
 		}
@@ -127,7 +127,7 @@ func (w *brokerWatch) heard(r failover.Registration, conn Connection) {
 			})
 		})
 	}
-	if misjudged {
+	if wasDeclaredDead {
 		w.o.Logger.Warn("a broker whose address refused connections is alive; until it restarts, a refusal no longer shows that it has stopped",
 			"broker", r.ID, "epoch", r.Epoch)
 	}

@@ -64,13 +64,13 @@ func (c *Controller) Failovers() map[Failover]int64 {
 	return maps.Clone(c.counters.failovers)
 }
 
-func (n *counters) countFailover(v failover.Verdict) {
+func (n *counters) countFailover(f failover.Failure) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.failovers == nil || len(n.failovers) >= maxFailovers {
 		n.failovers = map[Failover]int64{}
 	}
-	n.failovers[Failover{Broker: v.ID, Cause: v.Cause}]++
+	n.failovers[Failover{Broker: f.ID, Cause: f.Cause}]++
 }
 
 // countElection classifies the leader that a record sets by the state before it.

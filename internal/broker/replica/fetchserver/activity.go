@@ -31,7 +31,7 @@ func (srv *Server) Activity() (brokers []isr.Activity) {
 	for id, found := range srv.activity.brokers.Range {
 		counts := found.(*requestCounts)
 		answered := counts.answered.Load()
-		brokers = append(brokers, isr.Activity{Broker: id.(kafka.BrokerID), Received: counts.received.Load(), Answered: answered})
+		brokers = append(brokers, isr.Activity{Broker: id.(kafka.BrokerID), Received: counts.received.Load(), Responded: answered})
 	}
 	return brokers
 }

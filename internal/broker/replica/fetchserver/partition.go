@@ -86,7 +86,7 @@ type Position struct {
 // Receipt is what a leader has made of a Position. The zero value says that the leadership is over.
 type Receipt struct {
 	Leading bool
-	Verdict isr.Verdict
+	Verdict isr.FetchResult
 	// ReportsDue and InSync are set if the position is Counted.
 	ReportsDue uint32
 	InSync     bool

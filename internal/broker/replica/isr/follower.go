@@ -27,15 +27,15 @@ type Fetch struct {
 	LeaderLogStart kafka.Offset
 }
 
-// Verdict is what the leader made of a fetch.
-type Verdict int8
+// FetchResult is what the leader made of a fetch.
+type FetchResult int8
 
-// The verdicts. After NotReplica and StaleBroker nothing has changed.
+// The results. After NotReplica and StaleBroker nothing has changed.
 const (
-	Counted     Verdict = iota
-	Regressed           // counted, with a lower offset than the fetch before
-	NotReplica          // the broker is not in the assignment
-	StaleBroker         // an earlier incarnation of the broker sent it
+	Counted     FetchResult = iota
+	Regressed               // counted, with a lower offset than the fetch before
+	NotReplica              // the broker is not in the assignment
+	StaleBroker             // an earlier incarnation of the broker sent it
 )
 
 // follower is what the leader knows about one other replica.
@@ -50,11 +50,11 @@ type follower struct {
 	lastFetch            time.Time
 	leaderEndAtLastFetch kafka.Offset
 	lastCaughtUp         time.Time
-	// blockingSince is the look since which it blocks the high watermark without a fetch, or zero.
+	// blockingSince is the check since which it blocks the high watermark without a fetch, or zero.
 	blockingSince time.Time
 }
 
-// forgetProgress makes a follower outside the ISR stop holding the high watermark until it catches up again.
+// forgetProgress makes the high watermark stop waiting for a follower outside the ISR until it catches up again.
 func (f *follower) forgetProgress() {
 	f.lastCaughtUp = time.Time{}
 	f.lastFetch = time.Time{}
@@ -96,7 +96,7 @@ func later(a, b time.Time) time.Time {
 
 // Fetched takes in the fetch of a follower whose log does not diverge from the
 // leader's. It may move the high watermark and propose to expand the ISR.
-func (l *Leader) Fetched(q Fetch) Verdict {
+func (l *Leader) Fetched(q Fetch) FetchResult {
 	f := l.follower(q.Replica)
 	switch {
 	case f == nil:
@@ -104,20 +104,20 @@ func (l *Leader) Fetched(q Fetch) Verdict {
 	case q.Epoch != kafka.NoBrokerEpoch && q.Epoch < f.broker.Epoch:
 		return StaleBroker
 	}
-	verdict := Counted
+	result := Counted
 	if q.Offset < f.logEnd {
-		verdict = Regressed
+		result = Regressed
 	}
 	f.fetched(q, l.localEnd)
 	f.catchingUp = q.Offset < l.highWatermark
 	l.now = later(l.now, q.Time)
 	l.advance()
-	if l.pending == nil && !l.InSync(f.id) && f.eligible() && l.isComplete(q) && !l.onProbation(f) {
+	if l.pending == nil && !l.InSync(f.id) && f.eligible() && l.isComplete(q) && !l.probationBarsJoining(f) {
 		// The set is sorted by assignment only at the controller; appending
 		// keeps what it had.
 		l.propose(append(slices.Clone(l.isr), f.id), Expand)
 	}
-	return verdict
+	return result
 }
 
 // CatchingUpSince reports whether a follower's last fetch was after a time and below the high watermark.
@@ -143,8 +143,8 @@ func (l *Leader) MarkCaughtUp(now time.Time) {
 	}
 }
 
-// Tick takes followers out of the ISR that have been behind for longer than the
-// maximal lag. The owner calls it every half of that time.
+// Tick proposes an ISR without the followers that have been behind for longer than the
+// maximal lag, unless a proposal is pending. The owner calls it every half of that time.
 func (l *Leader) Tick(now time.Time) {
 	l.now = later(l.now, now)
 	l.advance()

@@ -131,7 +131,7 @@ func TestWhatALeaderMakesOfAFetch(t *testing.T) {
 		name   string
 		epoch  kafka.BrokerEpoch
 		offset kafka.Offset
-		want   Verdict
+		want   FetchResult
 	}{
 		{"the same offset in the registered broker epoch", 4, 50, Counted},
 		{"one offset less", 4, 49, Regressed},
@@ -141,7 +141,7 @@ func TestWhatALeaderMakesOfAFetch(t *testing.T) {
 		l := leaderAt100("1,2,3", Start{})
 		fetchAt(l, 2, 50, 0)
 		if got := l.Fetched(Fetch{Replica: 2, Epoch: c.epoch, Offset: c.offset, Time: after(0)}); got != c.want {
-			t.Errorf("%s: the verdict is %d, want %d", c.name, got, c.want)
+			t.Errorf("%s: the result is %d, want %d", c.name, got, c.want)
 		}
 	}
 }

@@ -39,7 +39,7 @@ type Leader struct {
 	minISR        int
 	maxLag        time.Duration
 	now           time.Time // the latest time that was told
-	watch         *Watch    // nil while no broker is suspected
+	liveness      *Liveness // nil while no broker is on probation
 
 	isr            []kafka.BrokerID // committed; never written in place
 	followers      []follower       // the assignment without the leader
@@ -105,8 +105,8 @@ func (l *Leader) register(r Registration) {
 	}
 }
 
-// commit makes isr the committed set and ends the pending proposal. A follower that the
-// controller has removed stops holding the high watermark until it catches up again.
+// commit makes isr the committed set and ends the pending proposal. The high watermark
+// stops waiting for a follower that the controller has removed, until it catches up again.
 func (l *Leader) commit(isr []kafka.BrokerID) {
 	for i := range l.followers {
 		if f := &l.followers[i]; l.InSync(f.id) && !slices.Contains(isr, f.id) {
@@ -173,7 +173,7 @@ func (l *Leader) advance() {
 // awaits reports whether the high watermark may not pass a follower. Replicas outside the ISR
 // that have caught up count too, or they could never get in under load.
 func (l *Leader) awaits(f *follower) bool {
-	return l.inMaximalISR(f.id) || (f.eligible() && f.caughtUp(l.localEnd, l.now, l.maxLag) && !l.onProbation(f))
+	return l.inMaximalISR(f.id) || (f.eligible() && f.caughtUp(l.localEnd, l.now, l.maxLag) && !l.probationBarsJoining(f))
 }
 
 func (l *Leader) inMaximalISR(id kafka.BrokerID) bool {

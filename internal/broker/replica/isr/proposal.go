@@ -76,10 +76,8 @@ func (l *Leader) Accepted(at kafka.PartitionEpoch, r Registration) {
 // Refused takes in a refusal of the proposal that was made at the given
 // partition epoch.
 //
-// Only with the first two codes does the controller say that nothing was
-// applied and that our partition epoch is the right one. After the next six
-// the registration that we miss is under way, and until it comes the larger ISR
-// counts. With any other code the same proposal is sent again.
+// Depending on the code, the proposal ends, stays pending until the next
+// registration, or stays pending and is sent again.
 func (l *Leader) Refused(at kafka.PartitionEpoch, code kafka.ErrorCode) {
 	if l.pending == nil || l.pending.PartitionEpoch != at {
 		return
@@ -91,10 +89,13 @@ func (l *Leader) Refused(at kafka.PartitionEpoch, code kafka.ErrorCode) {
 	}
 	switch code {
 	case kafka.ErrIneligibleReplica, kafka.ErrOperationNotAttempted:
+		// Only these codes say that nothing was applied and that the leader's partition epoch is the right one.
 		l.pending, l.unsent = nil, false
 		l.advance()
 	case kafka.ErrUnknownTopicOrPartition, kafka.ErrUnknownTopicID, kafka.ErrInvalidUpdateVersion,
 		kafka.ErrInvalidRequest, kafka.ErrNewLeaderElected, kafka.ErrFencedLeaderEpoch:
+		// The leader has missed a registration, which is under way. The proposal may have been applied, so it
+		// stays pending and the maximal in-sync set counts until then. Sending it again would not help.
 	default:
 		l.unsent = true
 	}

@@ -6,9 +6,9 @@ import (
 	"barnabas/internal/protocol/kafka"
 )
 
-// Replicated returns the offset below which every follower that may succeed this leader has its log, which ends
-// at logEnd. Those are the members of the maximal in-sync set that are in none of the lists. Unlike the high
-// watermark it ignores min.insync.replicas, and it falls when a follower joins that set.
+// Replicated returns the offset below which every follower that may succeed this leader has the leader's log, which
+// ends at logEnd. Those followers are the members of the maximal in-sync set that are in no list of except. Unlike the
+// high watermark, the offset ignores min.insync.replicas, and can fall when a follower joins that set.
 func (l *Leader) Replicated(logEnd kafka.Offset, except ...[]kafka.BrokerID) kafka.Offset {
 	replicated := logEnd
 	for i := range l.followers {

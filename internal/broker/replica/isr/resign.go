@@ -7,22 +7,25 @@ import (
 	"barnabas/internal/protocol/kafka"
 )
 
-// CutOffAfter is how long a leader hears none of its followers before it suspects its own network. By then the
-// controller has removed those that are silent themselves.
-const CutOffAfter = 5 * progress.Patience
+// CutOffTimeout is how long a leader gets no fetch from any in-sync follower before it suspects its own network.
+// If the followers had failed instead, the controller would have removed them from the ISR by then.
+const CutOffTimeout = 5 * progress.Patience
 
-// Blocked reports whether the high watermark waits, and the ISR has a follower that could lead.
-func (l *Leader) Blocked() bool { return l.highWatermark < l.localEnd && len(l.isr) > 1 }
+// WaitsWithInSyncFollower reports whether the high watermark waits, and the ISR has a follower that could lead.
+func (l *Leader) WaitsWithInSyncFollower() bool {
+	return l.highWatermark < l.localEnd && len(l.isr) > 1
+}
 
-// IsCutOff reports whether writes wait, and the brokers of all in-sync followers have been silent for CutOffAfter
-// although the metadata has them alive. It is false while the Leader cannot resign.
-func (l *Leader) IsCutOff(w *Watch) bool {
-	if !l.Blocked() || l.pending != nil || l.resignationRefused {
+// IsCutOff reports whether writes wait, and the brokers of all in-sync followers have been silent for CutOffTimeout
+// although all of those followers are eligible. It is false while a proposal is pending, and after the controller has
+// refused a resignation, until the next registration.
+func (l *Leader) IsCutOff(lv *Liveness) bool {
+	if !l.WaitsWithInSyncFollower() || l.pending != nil || l.resignationRefused {
 		return false
 	}
 	for i := range l.followers {
 		f := &l.followers[i]
-		if l.InSync(f.id) && (!f.eligible() || w.silence(f.id) < CutOffAfter) {
+		if l.InSync(f.id) && (!f.eligible() || lv.silentFor(f.id) < CutOffTimeout) {
 			return false
 		}
 	}
@@ -30,6 +33,7 @@ func (l *Leader) IsCutOff(w *Watch) bool {
 }
 
 // Resign proposes the ISR without the leader, which asks the controller to elect another member.
+// The owner may call it only if IsCutOff is true, because it would replace a pending proposal (I4).
 func (l *Leader) Resign() {
 	l.propose(slices.DeleteFunc(slices.Clone(l.isr), func(id kafka.BrokerID) bool { return id == l.local }), Resignation)
 }

@@ -30,7 +30,7 @@ func newCluster(t *testing.T, heartbeatInterval time.Duration, ids ...kafka.Brok
 		brokers = append(brokers, Broker{Target: target(id)})
 	}
 	c.SetBrokers(brokers)
-	c.lookAfter(0)
+	c.checkAfter(0)
 	c.Activate()
 	for _, id := range ids {
 		c.finish(id, Reached)
@@ -40,10 +40,10 @@ func newCluster(t *testing.T, heartbeatInterval time.Duration, ids ...kafka.Brok
 	return c
 }
 
-func (c *cluster) heartbeat(id kafka.BrokerID) { c.Heard(target(id).Registration, c.clock) }
+func (c *cluster) heartbeat(id kafka.BrokerID) { c.HeartbeatReceived(target(id).Registration, c.clock) }
 
-// lookAfter lets time pass, starts the probes that are due, and returns their brokers.
-func (c *cluster) lookAfter(d time.Duration) (probed []kafka.BrokerID) {
+// checkAfter lets time pass, starts the probes that are due, and returns their brokers.
+func (c *cluster) checkAfter(d time.Duration) (probed []kafka.BrokerID) {
 	c.clock = c.clock.Add(d)
 	probes, _ := c.Due(c.clock)
 	c.inFlight = append(c.inFlight, probes...)
@@ -64,17 +64,17 @@ func (c *cluster) finish(id kafka.BrokerID, result Result) {
 	c.Probed(target(id), result, c.clock)
 }
 
-// stall looks throughout some time, in which no probe ends.
+// stall checks throughout some time, in which no probe ends.
 func (c *cluster) stall(d time.Duration) {
 	for ; d > 0; d -= progress.Period {
-		c.lookAfter(min(d, progress.Period))
+		c.checkAfter(min(d, progress.Period))
 	}
 }
 
-// run looks throughout some time, in which every probe succeeds. It returns how many have started.
+// run checks throughout some time, in which every probe succeeds. It returns how many have started.
 func (c *cluster) run(d time.Duration) (probes int) {
 	for ; d > 0; d -= progress.Period {
-		probes += len(c.lookAfter(min(d, progress.Period)))
+		probes += len(c.checkAfter(min(d, progress.Period)))
 		for len(c.inFlight) > 0 {
 			c.finish(c.inFlight[0].ID, Reached)
 		}

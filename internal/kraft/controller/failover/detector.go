@@ -48,8 +48,8 @@ const (
 	Silent            Cause = "silent"
 )
 
-// Verdict names a broker that has failed, and the cause.
-type Verdict struct {
+// Failure names a broker that has failed, and the cause.
+type Failure struct {
 	Target
 	Cause Cause
 }
@@ -64,12 +64,14 @@ type Detector struct {
 	active      bool
 	brokers     []*broker
 	connections map[Registration]int // open connections that carried a heartbeat
-	round       int                  // grows with each failure; see witness.go
-	judge       progress.Judge
-	now         time.Time // of the last look
-	cutOffAt    time.Time // the last look at which a majority of witnesses was slow to respond
-	// localWitnesses is 1 if the controller's process has an unfenced broker, which is not in brokers.
-	localWitnesses int
+	round       int                  // grows with each failure; see peer_probes.go
+	judge       progress.Judge       // measures waits, leaving out pauses of this process
+	now         time.Time            // of the last check
+	// cutOffAt is the last check at which a failure had waited majorityTimeout or longer for a majority of its peers.
+	// The controller itself may have been cut off until then, so no earlier time makes probes overdue.
+	cutOffAt time.Time
+	// localPeers is 1 if the controller's process has an unfenced broker, which is not in brokers.
+	localPeers int
 }
 
 // broker is what the detector knows of one registration.
@@ -80,15 +82,15 @@ type broker struct {
 
 	state   state
 	history history
-	// failedIn is the round that its latest failure began, and failedAt the time.
-	failedIn int
-	failedAt time.Time
-	// witnessWaitEnd is witnessWait after a majority has responded in that round, and zero before.
-	witnessWaitEnd time.Time
-	// declaredAt is when it was last declared failed, other than on probation.
+	// failureRound is the round of the broker's latest failure, and failedAt is when that failure began.
+	failureRound int
+	failedAt     time.Time
+	// remainingPeersDeadline ends the wait for the remaining peers. It is zero until a majority has responded in that round.
+	remainingPeersDeadline time.Time
+	// declaredAt is when the broker was last declared failed while it was not on probation.
 	declaredAt time.Time
-	// unreported is the cause of a failure that Verdicts has yet to return, or empty.
-	unreported Cause
+	// unreportedCause is the cause of a failure that TakeFailures has yet to return, or empty.
+	unreportedCause Cause
 }
 
 // history is what refusals have shown about a registration. Unlike the state, it outlasts a leadership.
@@ -107,11 +109,11 @@ func (d *Detector) SetBrokers(brokers []Broker) {
 		known[b.Registration] = b
 	}
 	d.brokers = d.brokers[:0]
-	d.localWitnesses = 0
+	d.localPeers = 0
 	for _, current := range brokers {
 		if current.Local {
 			if !current.Fenced {
-				d.localWitnesses++
+				d.localPeers++
 			}
 			continue
 		}
@@ -124,7 +126,7 @@ func (d *Detector) SetBrokers(brokers []Broker) {
 			d.apply(b, reset)
 		}
 		if b.Fenced && !current.Fenced {
-			d.noteSignOfLife(b) // it has sent a heartbeat, maybe to another controller
+			d.noteSignOfLife(b) // only a heartbeat unfences a broker, though another controller may have received it
 			b.probeSoon()
 		}
 		b.Broker = current
@@ -167,17 +169,17 @@ func (d *Detector) Disconnected(r Registration) {
 
 func (d *Detector) isConnected(b *broker) bool { return d.connections[b.Registration] > 0 }
 
-// Heard records a heartbeat. It returns true the first time that a broker which was
+// HeartbeatReceived records a heartbeat. It returns true the first time that a broker which was
 // declared dead proves to be alive.
-func (d *Detector) Heard(r Registration, now time.Time) (misjudged bool) {
+func (d *Detector) HeartbeatReceived(r Registration, now time.Time) (wasDeclaredDead bool) {
 	b := d.find(r)
 	if b == nil {
 		return false
 	}
-	misjudged = b.history == declaredDead
+	wasDeclaredDead = b.history == declaredDead
 	d.noteSignOfLife(b)
 	d.recordHeartbeat(b, now)
-	return misjudged
+	return wasDeclaredDead
 }
 
 func (d *Detector) noteSignOfLife(b *broker) {
@@ -189,19 +191,21 @@ func (d *Detector) noteSignOfLife(b *broker) {
 
 // mayBeDead reports whether a refusal would show that the broker has stopped (invariant 1).
 func (d *Detector) mayBeDead(b *broker) bool {
-	judged := d.active && b.verified && !b.Fenced
+	monitored := d.active && b.verified && !b.Fenced
 	refusalCounts := b.history != provedAlive && b.state != dead
-	return judged && refusalCounts && !d.isConnected(b)
+	return monitored && refusalCounts && !d.isConnected(b)
 }
 
-// isSuspect reports whether the broker's heartbeats are missing while it has something to lose.
+// isSuspect reports whether a failed probe would count against the broker. A fenced broker is no suspect,
+// because it has no partitions that a failover could move.
 func (d *Detector) isSuspect(b *broker) bool {
 	return d.mayBeDead(b) || (!b.Fenced && d.mayBeSilent(b))
 }
 
-// look notes that the controller runs, and applies the events that follow from the time and from the
-// probes of other brokers.
-func (d *Detector) look(now time.Time) {
+// check notes that the controller runs, and applies the events that follow from the time and from the
+// probes of other brokers. Peers are counted only after the time has been applied to all brokers, so that
+// brokers whose probes become overdue in the same check count against each other's majority.
+func (d *Detector) check(now time.Time) {
 	d.now = now
 	d.judge.Look(now)
 	for _, b := range d.brokers {
@@ -212,12 +216,13 @@ func (d *Detector) look(now time.Time) {
 	}
 	for _, b := range d.brokers {
 		if b.state.hasOpenFailure() {
-			d.checkWitnesses(b)
+			d.checkPeers(b)
 		}
 	}
 }
 
-// hasFailed reports whether the broker may be declared failed for the cause, as of the last look.
+// hasFailed reports whether the broker may be declared failed for the cause, as of the last check.
+// A refusal may also be declared when the peers have confirmed a silence; see silenceConfirmed.
 func (d *Detector) hasFailed(b *broker, cause Cause) bool {
 	if cause == ConnectionRefused {
 		return b.state.isConfirmed() && d.mayBeDead(b)
@@ -225,31 +230,33 @@ func (d *Detector) hasFailed(b *broker, cause Cause) bool {
 	return b.state == silenceConfirmed
 }
 
-// Verdicts returns the failures that were found since the last call. The owner calls it after Due,
+// TakeFailures returns the failures that were found since the last call. The owner calls it after Due,
 // and calls Declare for each when it is about to act.
-func (d *Detector) Verdicts() (failures []Verdict) {
+func (d *Detector) TakeFailures() (failures []Failure) {
 	for _, b := range d.brokers {
-		if b.unreported != "" && d.hasFailed(b, b.unreported) {
-			failures = append(failures, Verdict{Target: b.Target, Cause: b.unreported})
+		if b.unreportedCause != "" && d.hasFailed(b, b.unreportedCause) {
+			failures = append(failures, Failure{Target: b.Target, Cause: b.unreportedCause})
 		}
-		b.unreported = ""
+		b.unreportedCause = ""
 	}
 	return failures
 }
 
 // Declare makes a failure final. It returns false if the broker has shown a sign of life since,
 // if the failure is final already, or if a pause of the controller has outdated it.
-func (d *Detector) Declare(v Verdict, now time.Time) bool {
-	d.look(now)
-	b := d.find(v.Registration)
-	if b == nil || !d.hasFailed(b, v.Cause) {
+func (d *Detector) Declare(f Failure, now time.Time) bool {
+	d.check(now)
+	b := d.find(f.Registration)
+	if b == nil || !d.hasFailed(b, f.Cause) {
 		return false
 	}
+	// A slow broker on probation is declared silent every few seconds. If each time renewed declaredAt, it would
+	// keep counting as a peer that has just failed. Among three brokers, no other failure could then be confirmed.
 	if !b.onProbation {
-		b.declaredAt = now // a slow broker fails every few seconds, and must not block other failures for good
+		b.declaredAt = now
 	}
-	b.onProbation = v.Cause == Silent
-	if v.Cause == Silent {
+	b.onProbation = f.Cause == Silent
+	if f.Cause == Silent {
 		d.apply(b, silenceDeclared)
 	} else {
 		b.history = declaredDead
@@ -259,7 +266,7 @@ func (d *Detector) Declare(v Verdict, now time.Time) bool {
 }
 
 // Dead reports whether a broker was declared dead and has shown no sign of life since.
-// Silence is no evidence of that.
+// A broker that was only declared silent is not dead, because its process may still run.
 func (d *Detector) Dead(r Registration) bool {
 	b := d.find(r)
 	return b != nil && b.history == declaredDead

@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestInvariants drives one broker through random events and compares each verdict with
+// TestInvariants drives one broker through random events and compares each failure with
 // a model of the rule.
 func TestInvariants(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
@@ -33,8 +33,8 @@ func TestInvariants(t *testing.T) {
 				active = false
 			case 2:
 				d.Connected(b.Registration)
-				if got, want := d.Heard(b.Registration, now), declared && !alive; got != want {
-					t.Fatalf("Heard = %v, want %v", got, want)
+				if got, want := d.HeartbeatReceived(b.Registration, now), declared && !alive; got != want {
+					t.Fatalf("HeartbeatReceived = %v, want %v", got, want)
 				}
 				open = open + 1
 				alive = declared
@@ -64,13 +64,13 @@ func TestInvariants(t *testing.T) {
 				inFlight = inFlight[1:]
 				want := target == b.Target && result == Refused && reached && active && open == 0 && !b.Fenced && !settled && !alive
 				d.Probed(target, result, now)
-				verdict := Verdict{Target: b.Target, Cause: ConnectionRefused}
-				if got := d.Verdicts(); slices.Contains(got, verdict) != want || len(got) > 1 {
-					t.Fatalf("Verdicts = %v, want a refusal: %v", got, want)
+				failure := Failure{Target: b.Target, Cause: ConnectionRefused}
+				if got := d.TakeFailures(); slices.Contains(got, failure) != want || len(got) > 1 {
+					t.Fatalf("TakeFailures = %v, want a refusal: %v", got, want)
 				}
 				reached = reached || (target == b.Target && result == Reached)
 				if want {
-					if !d.Declare(verdict, now) || d.Declare(verdict, now) {
+					if !d.Declare(failure, now) || d.Declare(failure, now) {
 						t.Fatal("Declare must succeed exactly once")
 					}
 					declared = true
@@ -78,7 +78,7 @@ func TestInvariants(t *testing.T) {
 				}
 			}
 			d.SetBrokers([]Broker{b})
-			now = now.Add(maxVerifyPause)
+			now = now.Add(maxVerifyBackoff)
 			probing := len(inFlight) > 0 && inFlight[len(inFlight)-1] == b.Target
 			want := !probing && !b.Fenced && (!reached || (active && open == 0 && !settled && !alive))
 			probes, _ := d.Due(now)
@@ -104,7 +104,7 @@ func TestNewAddressMustBeVerifiedAgain(t *testing.T) {
 		t.Fatalf("Due = %v, want %v", probes, b.Target)
 	}
 	d.Probed(b.Target, Refused, now)
-	if len(d.Verdicts()) > 0 {
+	if len(d.TakeFailures()) > 0 {
 		t.Error("declared dead by an address that was never reached")
 	}
 }
@@ -115,13 +115,13 @@ func TestWhenTheNextProbeStarts(t *testing.T) {
 		verified bool
 		result   Result
 		probes   int
-		pause    time.Duration
+		backoff  time.Duration
 	}{
-		{"a killed process still listens after its heartbeat connection has closed", true, Reached, 1, firstPause},
-		{"it responds again", true, Reached, 2, 2 * firstPause},
-		{"it goes on responding", true, Reached, 20, maxSuspectPause},
-		{"an unfenced broker does not listen yet", false, Refused, 1, firstPause},
-		{"it never listens", false, Refused, 20, maxVerifyPause},
+		{"a killed process still listens after its heartbeat connection has closed", true, Reached, 1, firstBackoff},
+		{"it responds again", true, Reached, 2, 2 * firstBackoff},
+		{"it goes on responding", true, Reached, 20, maxSuspectBackoff},
+		{"an unfenced broker does not listen yet", false, Refused, 1, firstBackoff},
+		{"it never listens", false, Refused, 20, maxVerifyBackoff},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			x := newCluster(t, 0, 1)
@@ -133,14 +133,14 @@ func TestWhenTheNextProbeStarts(t *testing.T) {
 				x.SetBrokers([]Broker{{Target: target(id)}})
 			}
 			for range c.probes {
-				x.lookAfter(maxVerifyPause)
+				x.checkAfter(maxVerifyBackoff)
 				x.finish(id, c.result)
 			}
-			if len(x.lookAfter(c.pause-time.Nanosecond)) > 0 {
-				t.Fatalf("it is probed before %v", c.pause)
+			if len(x.checkAfter(c.backoff-time.Nanosecond)) > 0 {
+				t.Fatalf("it is probed before %v", c.backoff)
 			}
-			if len(x.lookAfter(time.Nanosecond)) != 1 {
-				t.Errorf("it is not probed after %v", c.pause)
+			if len(x.checkAfter(time.Nanosecond)) != 1 {
+				t.Errorf("it is not probed after %v", c.backoff)
 			}
 		})
 	}
@@ -150,10 +150,10 @@ func TestDueAsksToBeCalledForTheEarliestProbe(t *testing.T) {
 	for _, apart := range []time.Duration{0, time.Nanosecond} {
 		x := newCluster(t, 0)
 		x.SetBrokers([]Broker{{Target: target(1)}, {Target: target(2)}})
-		x.lookAfter(0)
+		x.checkAfter(0)
 		x.finish(2, Refused)
-		want := x.clock.Add(firstPause)
-		x.lookAfter(apart)
+		want := x.clock.Add(firstBackoff)
+		x.checkAfter(apart)
 		x.finish(1, Refused)
 		if _, next := x.Due(x.clock); !next.Equal(want) {
 			t.Errorf("with probes %v apart the next call is at %v, want %v", apart, next, want)

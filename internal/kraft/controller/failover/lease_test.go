@@ -39,14 +39,14 @@ func TestWhenASilentBrokersLeaseEnds(t *testing.T) {
 				x.heartbeat(1)
 			}
 			x.Disconnected(target(1).Registration)
-			x.lookAfter(0)
+			x.checkAfter(0)
 			x.stall(c.want - time.Nanosecond)
-			silence := Verdict{Target: target(1), Cause: Silent}
-			if len(x.Verdicts()) > 0 || x.Declare(silence, x.clock) {
+			silence := Failure{Target: target(1), Cause: Silent}
+			if len(x.TakeFailures()) > 0 || x.Declare(silence, x.clock) {
 				t.Fatalf("it is silent before %v", c.want)
 			}
 			x.stall(time.Nanosecond)
-			if len(x.Verdicts()) != 1 || !x.Declare(silence, x.clock) {
+			if len(x.TakeFailures()) != 1 || !x.Declare(silence, x.clock) {
 				t.Errorf("it is not silent after %v", c.want)
 			}
 		})
@@ -56,9 +56,9 @@ func TestWhenASilentBrokersLeaseEnds(t *testing.T) {
 func TestLeaseDoesNotProtectAgainstARefusal(t *testing.T) {
 	x := newCluster(t, 2*time.Second, 1)
 	x.Disconnected(target(1).Registration)
-	x.lookAfter(0)
+	x.checkAfter(0)
 	x.finish(1, Refused)
-	if !x.Declare(Verdict{Target: target(1), Cause: ConnectionRefused}, x.clock) {
+	if !x.Declare(Failure{Target: target(1), Cause: ConnectionRefused}, x.clock) {
 		t.Error("the broker is not declared dead")
 	}
 }
@@ -88,7 +88,7 @@ func TestStallWithinALeaseDoesNotHideTheNextSilence(t *testing.T) {
 	x.finish(1, Inconclusive)
 	x.run(time.Second)
 	x.stall(3 * time.Second)
-	if got := x.Verdicts(); len(got) != 1 {
+	if got := x.TakeFailures(); len(got) != 1 {
 		t.Errorf("the failures are %v", got)
 	}
 }
@@ -102,7 +102,7 @@ func TestUnreachableBrokerIsProbedOnceForEachHeartbeat(t *testing.T) {
 	x.Connected(r)
 	for range 3 {
 		x.heartbeat(1)
-		x.lookAfter(0) // the probe starts at the time of the heartbeat
+		x.checkAfter(0) // the probe starts at the time of the heartbeat
 		x.finish(1, Inconclusive)
 		if got := x.run(2 * time.Second); got > 0 {
 			t.Fatalf("%d more probes follow the heartbeat", got)
@@ -139,7 +139,7 @@ func TestNoBrokerIsSilentWithinItsLease(t *testing.T) {
 			default:
 				x.stall(time.Duration(rapid.IntRange(1, 1500).Draw(r, "milliseconds")) * time.Millisecond)
 			}
-			declared := x.Declare(Verdict{Target: target(1), Cause: Silent}, x.clock)
+			declared := x.Declare(Failure{Target: target(1), Cause: Silent}, x.clock)
 			if declared && x.clock.Before(leaseEnd) {
 				r.Fatalf("it is declared silent %v before its lease ends", leaseEnd.Sub(x.clock))
 			}

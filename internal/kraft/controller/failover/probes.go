@@ -2,17 +2,18 @@ package failover
 
 import "time"
 
-// A probe half-closes its connection, because any broker then closes it without a log line, whatever its security
-// protocol. The partitions of a broker that fails it get, if possible, a leader that has just responded. After a
-// refused probe, the broker joins no ISR until it sends a heartbeat.
+// The owner's probe half-closes its connection, because any broker then closes it without a log line, whatever its
+// security protocol. The owner also uses the results in two other ways. It prefers a broker that has just responded
+// as the new leader of a failed broker's partitions (Unresponsive). And it lets a broker that was declared dead join
+// no ISR until that broker sends a heartbeat (Dead).
 
-// Pauses between the probes of one broker double from firstPause. They start short
+// The backoff between the probes of one broker doubles from firstBackoff. It starts short
 // because the kernel may close the heartbeat connection of a killed process a moment
 // before its listening socket, and a broker may listen a moment after it is unfenced.
 const (
-	firstPause      = time.Millisecond
-	maxSuspectPause = 500 * time.Millisecond // of a suspect
-	maxVerifyPause  = 30 * time.Second       // address not reached yet
+	firstBackoff      = time.Millisecond
+	maxSuspectBackoff = 500 * time.Millisecond // of a suspect
+	maxVerifyBackoff  = 30 * time.Second       // address not reached yet
 )
 
 // probes is what the detector knows of the probes of a broker's current address.
@@ -20,43 +21,43 @@ type probes struct {
 	verified bool // the address has responded to a probe
 	inFlight bool
 
-	started time.Time // of the latest probe
-	next    time.Time // earliest start of the next probe; zero is at once
-	pause   time.Duration
+	probeStarted time.Time // of the latest probe
+	nextProbe    time.Time // earliest start of the next probe; zero is at once
+	backoff      time.Duration
 
-	// These are rounds; see witness.go.
-	startedIn int // the latest probe started in this one
-	reachedIn int // the latest probe that succeeded started in this one
-	missedIn  int // the latest probe that has ended failed in this one; 0 if it succeeded
+	// Rounds order probes and failures; see peer_probes.go.
+	startedRound int // the round in which the latest probe started
+	reachedRound int // the round in which the latest successful probe started
+	missedRound  int // the round in which the last finished probe failed; 0 if that probe succeeded
 }
 
 func (p *probes) probeSoon() {
-	p.next = time.Time{}
-	p.pause = 0
+	p.nextProbe = time.Time{}
+	p.backoff = 0
 }
 
-// Due returns the addresses to probe now, and when to call again; zero is not before the
-// next change. The owner must call Probed once for each.
+// Due returns the addresses to probe now, and when to call it again. If that time is zero, the owner need not call
+// it before it has called another method. The owner must call Probed once for each address.
 func (d *Detector) Due(now time.Time) (targets []Target, next time.Time) {
-	d.look(now)
+	d.check(now)
 	round := d.openRound()
 	for _, b := range d.brokers {
-		neededAsWitness := b.isWitness() && !b.state.hasOpenFailure() && b.startedIn < round
+		neededAsPeer := b.countsAsPeer() && !b.state.hasOpenFailure() && b.startedRound < round
 		switch {
 		case b.inFlight:
-		case neededAsWitness || (d.needsProbes(b) && !b.next.After(now)):
+		case neededAsPeer || (d.needsProbes(b) && !b.nextProbe.After(now)):
 			b.inFlight = true
-			b.started = now
-			b.startedIn = d.round
+			b.probeStarted = now
+			b.startedRound = d.round
 			targets = append(targets, b.Target)
 		case d.needsProbes(b):
-			next = earlier(next, b.next)
+			next = earlier(next, b.nextProbe)
 		}
-		if b.inFlight && b.waitingSince.IsZero() && d.mayBeSilent(b) {
-			b.waitingSince = now
+		if b.inFlight && b.unansweredSince.IsZero() && d.mayBeSilent(b) {
+			b.unansweredSince = now
 		}
-		next = earlier(next, d.nextLook(b))
-		next = earlier(next, d.nextWitnessCheck(b))
+		next = earlier(next, d.nextSilenceCheck(b))
+		next = earlier(next, d.nextPeerCheck(b))
 	}
 	return targets, next
 }
@@ -64,12 +65,16 @@ func (d *Detector) Due(now time.Time) (targets []Target, next time.Time) {
 // needsProbes reports whether the broker is probed for its own sake (invariant 4).
 func (d *Detector) needsProbes(b *broker) bool {
 	unverified := !b.verified && !b.Fenced
-	// Only a response lets its next silence count, so each heartbeat of such a broker is followed by a probe.
-	mayBeReachableAgain := b.state == unreachable && !b.Fenced && d.active && b.heard.After(b.started)
-	return unverified || mayBeReachableAgain || d.mayBeDead(b) || d.mayBeSilent(b)
+	// Suppose that a broker was declared silent and then sends heartbeats again. Its next silence counts only after its
+	// address has responded (invariant 6), but nothing else may cause a probe. So each of its heartbeats is followed by one.
+	heartbeatSinceProbe := b.lastHeartbeat.After(b.probeStarted)
+	unfencedAndUnanswered := !b.Fenced && b.state == awaitsProbeResponse
+	mayBeReachableAgain := d.active && unfencedAndUnanswered && heartbeatSinceProbe
+	mayHaveFailed := d.mayBeDead(b) || d.mayBeSilent(b)
+	return unverified || mayBeReachableAgain || mayHaveFailed
 }
 
-// earlier returns the earlier of two times, of which zero is never.
+// earlier returns the earlier of two times, where the zero time stands for never.
 func earlier(a, b time.Time) time.Time {
 	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
 		return b
@@ -85,7 +90,7 @@ func (d *Detector) Probed(t Target, result Result, now time.Time) {
 	}
 	if result == Reached && !b.verified {
 		b.verified = true
-		b.pause = 0
+		b.backoff = 0
 	}
 	d.now = now
 	b.inFlight = false
@@ -94,33 +99,34 @@ func (d *Detector) Probed(t Target, result Result, now time.Time) {
 		d.apply(b, probeRefused)
 	}
 	if result == Reached {
-		b.reachedIn = b.startedIn
-		b.missedIn = 0
-		b.waitingSince = time.Time{}
+		b.reachedRound = b.startedRound
+		b.missedRound = 0
+		b.unansweredSince = time.Time{}
 		d.apply(b, probeReached)
 	} else {
-		b.missedIn = d.round
+		b.missedRound = d.round
 	}
-	d.look(now)
+	d.check(now)
 	if result == Refused && d.hasFailed(b, ConnectionRefused) {
-		b.unreported = ConnectionRefused
+		b.unreportedCause = ConnectionRefused
 	}
 }
 
 // scheduleProbe sets the earliest start of the probe after one that has ended now.
 func (d *Detector) scheduleProbe(b *broker, now time.Time) {
-	b.pause = max(2*b.pause, firstPause)
+	b.backoff = max(2*b.backoff, firstBackoff)
 	switch {
 	case !b.verified:
-		b.pause = min(b.pause, maxVerifyPause)
+		b.backoff = min(b.backoff, maxVerifyBackoff)
 	case d.isConnected(b):
-		b.pause = maxSuspectPause
+		b.backoff = maxSuspectBackoff
 	default:
-		b.pause = min(b.pause, maxSuspectPause)
+		b.backoff = min(b.backoff, maxSuspectBackoff)
 	}
-	b.next = now.Add(b.pause)
-	if !b.waitingSince.IsZero() {
-		// A broker that runs only for a moment must then find a probe to respond to.
-		b.next = b.started.Add(b.pause)
+	b.nextProbe = now.Add(b.backoff)
+	if !b.unansweredSince.IsZero() {
+		// The probe got no response. A starved broker may run only for a moment, and would miss its chance to respond
+		// if no probe were in flight then. So the backoff counts from the start of the probe, not from its end.
+		b.nextProbe = b.probeStarted.Add(b.backoff)
 	}
 }

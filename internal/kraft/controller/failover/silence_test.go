@@ -22,44 +22,44 @@ func awaitingProbe(t *testing.T, now time.Time) *Detector {
 	return d
 }
 
-// runUntilVerdict calls Due whenever the detector asks for it.
-func runUntilVerdict(t *testing.T, d *Detector, now time.Time) (Verdict, time.Time) {
+// runUntilFailure calls Due whenever the detector asks for it.
+func runUntilFailure(t *testing.T, d *Detector, now time.Time) (Failure, time.Time) {
 	for !now.IsZero() {
 		_, next := d.Due(now)
-		if verdicts := d.Verdicts(); len(verdicts) > 0 {
-			return verdicts[0], now
+		if failures := d.TakeFailures(); len(failures) > 0 {
+			return failures[0], now
 		}
 		now = next
 	}
-	t.Fatal("no verdict")
-	return Verdict{}, now
+	t.Fatal("no failure")
+	return Failure{}, now
 }
 
 func TestPausedControllerJudgesNobody(t *testing.T) {
 	began := time.Unix(1000, 0)
 	d := awaitingProbe(t, began)
 	resumed := began.Add(5 * time.Second)
-	v, at := runUntilVerdict(t, d, resumed)
-	if waited := at.Sub(resumed); v.Cause != Silent || waited != progress.Patience {
-		t.Fatalf("the verdict %v came %v after the pause", v, waited)
+	f, at := runUntilFailure(t, d, resumed)
+	if waited := at.Sub(resumed); f.Cause != Silent || waited != progress.Patience {
+		t.Fatalf("the failure %v came %v after the pause", f, waited)
 	}
 
 	resumed = at.Add(5 * time.Second)
-	if d.Declare(v, resumed) {
-		t.Fatal("a verdict from before a pause was declared")
+	if d.Declare(f, resumed) {
+		t.Fatal("a failure from before a pause was declared")
 	}
-	v, at = runUntilVerdict(t, d, resumed)
-	if !d.Declare(v, at) || d.Declare(v, at) || d.Dead(v.Registration) {
+	f, at = runUntilFailure(t, d, resumed)
+	if !d.Declare(f, at) || d.Declare(f, at) || d.Dead(f.Registration) {
 		t.Error("the broker must be declared once, and not as dead")
 	}
 }
 
-func TestHeartbeatOvertakesAVerdict(t *testing.T) {
+func TestHeartbeatOvertakesAFailure(t *testing.T) {
 	began := time.Unix(1000, 0)
 	d := awaitingProbe(t, began)
-	v, at := runUntilVerdict(t, d, began)
-	d.Heard(v.Registration, at)
-	if d.Declare(v, at) {
+	f, at := runUntilFailure(t, d, began)
+	d.HeartbeatReceived(f.Registration, at)
+	if d.Declare(f, at) {
 		t.Error("declared after a heartbeat")
 	}
 }
@@ -100,7 +100,7 @@ func TestWhenABrokerIsProbedAfterItsHeartbeats(t *testing.T) {
 			if c.want == suspect {
 				x.run(progress.Period) // ends a probe that is in flight
 				for range 3 {
-					if x.run(maxSuspectPause) == 0 {
+					if x.run(maxSuspectBackoff) == 0 {
 						t.Fatal("it is not probed throughout the next interval")
 					}
 				}
@@ -120,8 +120,8 @@ func TestSilenceCountsOnlyWithAHeartbeatInterval(t *testing.T) {
 	for interval, want := range map[time.Duration]int{0: 0, time.Millisecond: 1} {
 		x := newCluster(t, interval, 1)
 		x.stall(2 * progress.Patience)
-		if got := x.Verdicts(); len(got) != want {
-			t.Errorf("with an interval of %v the verdicts are %v", interval, got)
+		if got := x.TakeFailures(); len(got) != want {
+			t.Errorf("with an interval of %v the failures are %v", interval, got)
 		}
 	}
 }
@@ -130,7 +130,7 @@ func TestSilenceCountsOnlyWithAHeartbeatInterval(t *testing.T) {
 func backFromSilence(t *testing.T) *cluster {
 	x := newCluster(t, 2*time.Second, 1)
 	x.stall(4 * time.Second)
-	if !x.Declare(Verdict{Target: target(1), Cause: Silent}, x.clock) {
+	if !x.Declare(Failure{Target: target(1), Cause: Silent}, x.clock) {
 		t.Fatal("the broker is not declared silent")
 	}
 	x.heartbeat(1)
@@ -144,9 +144,9 @@ func TestWhichHeartbeatEndsAProbation(t *testing.T) {
 		stall, steady time.Duration
 		ends          bool
 	}{
-		{name: "after a steady run of the whole probation", steady: probation, ends: true},
-		{name: "just before that", steady: probation - time.Millisecond},
-		{name: "of a broker that gets the CPU for a moment every few seconds", stall: probation},
+		{name: "after a steady run of the whole probation", steady: probationPeriod, ends: true},
+		{name: "just before that", steady: probationPeriod - time.Millisecond},
+		{name: "of a broker that gets the CPU for a moment every few seconds", stall: probationPeriod},
 	} {
 		x := backFromSilence(t)
 		x.stall(c.stall)
@@ -159,10 +159,10 @@ func TestWhichHeartbeatEndsAProbation(t *testing.T) {
 }
 
 func TestFencedBrokerIsProbedOnlyDuringItsProbation(t *testing.T) {
-	for waited, want := range map[time.Duration]int{probation - time.Millisecond: 1, probation: 0} {
+	for waited, want := range map[time.Duration]int{probationPeriod - time.Millisecond: 1, probationPeriod: 0} {
 		x := backFromSilence(t)
 		x.SetBrokers([]Broker{{Target: target(1), Fenced: true}})
-		if got := x.lookAfter(waited); len(got) != want {
+		if got := x.checkAfter(waited); len(got) != want {
 			t.Errorf("after %v the brokers %v are probed", waited, got)
 		}
 	}

@@ -31,16 +31,16 @@ func TestEveryTransitionKeepsTheRules(t *testing.T) {
 			signOfLife := e == probeReached || e == suspicionEnded
 			for rule, broken := range map[string]bool{
 				"a reset forgets everything":                  e == reset && to != responsive,
-				"a sign of life drops a failure":              signOfLife && (to.hasOpenFailure() || to == leftToSession),
+				"a sign of life drops a failure":              signOfLife && (to.hasOpenFailure() || to == awaitsSessionExpiry),
 				"only a heartbeat revives a dead broker":      from == dead && to != dead && e != suspicionEnded && e != reset,
 				"a response clears a broker that is not dead": e == probeReached && from != dead && to != responsive,
-				"failed witnesses drop a failure":             e == peersFailed && to.hasOpenFailure(),
-				"only the witnesses confirm a failure":        to != from && to.isConfirmed() && e != peersResponded,
+				"failed peers drop a failure":                 e == peersFailed && to.hasOpenFailure(),
+				"only the peers confirm a failure":            to != from && to.isConfirmed() && e != peersResponded,
 				"only a confirmed failure is declared":        to != from && !from.isConfirmed() && (e == deathDeclared || e == silenceDeclared),
 				"only a declaration makes a broker dead":      to != from && to == dead && e != deathDeclared,
 				"a silence begins only after the lease":       to == silent && from != silent && from != silenceConfirmed && e != leaseExpired,
-				"a silence counts once":                       from == unreachable && (to == stalled || to == silent),
-				"a suspected network needs a sign of life":    from == leftToSession && to != from && !signOfLife && e != reset,
+				"a silence counts once":                       from == awaitsProbeResponse && (to == probesOverdue || to == silent),
+				"a suspected network needs a sign of life":    from == awaitsSessionExpiry && to != from && !signOfLife && e != reset,
 			} {
 				if broken {
 					t.Errorf("state %d and event %d lead to state %d, but %s", from, e, to, rule)
@@ -59,7 +59,7 @@ func probeEnds(id int, result Result) step {
 		broker := x.brokers[id-1]
 		for range 10 {
 			if !broker.inFlight {
-				x.lookAfter(time.Millisecond)
+				x.checkAfter(time.Millisecond)
 			}
 		}
 		x.finish(broker.ID, result)
@@ -67,7 +67,7 @@ func probeEnds(id int, result Result) step {
 }
 
 func declare(cause Cause) step {
-	return func(x *cluster) { x.Declare(Verdict{Target: target(1), Cause: cause}, x.clock) }
+	return func(x *cluster) { x.Declare(Failure{Target: target(1), Cause: cause}, x.clock) }
 }
 
 // staySilent lets time pass in which broker 2 sends heartbeats and no probe ends.
@@ -94,37 +94,37 @@ func TestDetectorWalksTheTable(t *testing.T) {
 	stall := staySilent(progress.Patience + progress.Period)
 	fallSilent := staySilent(interval + progress.Patience + progress.Period)
 	ways := map[state][]step{
-		responsive:       {disconnect},
-		refusing:         {disconnect, staySilent(interval + progress.Patience - progress.Period), refuse},
-		refusalConfirmed: {refuse, probeEnds(2, Reached)},
-		dead:             {refuse, probeEnds(2, Reached), declare(ConnectionRefused)},
-		stalled:          {disconnect, stall},
-		silent:           {disconnect, fallSilent},
-		silenceConfirmed: {disconnect, fallSilent, probeEnds(2, Reached)},
-		unreachable:      {disconnect, fallSilent, probeEnds(2, Reached), declare(Silent)},
-		leftToSession:    {refuse, probeEnds(2, Refused)},
+		responsive:          {disconnect},
+		refusing:            {disconnect, staySilent(interval + progress.Patience - progress.Period), refuse},
+		refusalConfirmed:    {refuse, probeEnds(2, Reached)},
+		dead:                {refuse, probeEnds(2, Reached), declare(ConnectionRefused)},
+		probesOverdue:       {disconnect, stall},
+		silent:              {disconnect, fallSilent},
+		silenceConfirmed:    {disconnect, fallSilent, probeEnds(2, Reached)},
+		awaitsProbeResponse: {disconnect, fallSilent, probeEnds(2, Reached), declare(Silent)},
+		awaitsSessionExpiry: {refuse, probeEnds(2, Refused)},
 	}
 	causes := map[event]step{
-		probeReached:    probeEnds(1, Reached),
-		probeRefused:    refuse,
-		probeOverdue:    stall,
-		leaseExpired:    fallSilent,
-		waitRestarted:   func(x *cluster) { x.lookAfter(time.Second) },
-		peersResponded:  probeEnds(2, Reached),
-		peersFailed:     failWitness,
-		suspicionEnded:  func(x *cluster) { x.heartbeat(1) },
-		silenceDeclared: declare(Silent),
-		deathDeclared:   declare(ConnectionRefused),
-		reset:           func(x *cluster) { x.Activate() },
+		probeReached:       probeEnds(1, Reached),
+		probeRefused:       refuse,
+		responseOverdue:    stall,
+		leaseExpired:       fallSilent,
+		responseNotOverdue: func(x *cluster) { x.checkAfter(time.Second) },
+		peersResponded:     probeEnds(2, Reached),
+		peersFailed:        failPeer,
+		suspicionEnded:     func(x *cluster) { x.heartbeat(1) },
+		silenceDeclared:    declare(Silent),
+		deathDeclared:      declare(ConnectionRefused),
+		reset:              func(x *cluster) { x.Activate() },
 	}
-	// The wait of these brokers is overdue already, or their witness has responded already, so a second event follows.
+	// The wait of these brokers is overdue already, or their peer has responded already, so a second event follows.
 	type transition struct {
 		from state
 		on   event
 	}
 	followedBy := map[transition]event{
-		{from: refusalConfirmed, on: leaseExpired}: peersResponded,
-		{from: unreachable, on: probeRefused}:      leaseExpired,
+		{from: refusalConfirmed, on: leaseExpired}:    peersResponded,
+		{from: awaitsProbeResponse, on: probeRefused}: leaseExpired,
 	}
 	for from, row := range transitions {
 		for e, want := range row {
@@ -146,8 +146,8 @@ func TestDetectorWalksTheTable(t *testing.T) {
 	}
 }
 
-// failWitness has both brokers fail a probe, broker 2 first.
-func failWitness(x *cluster) {
+// failPeer has both brokers fail a probe, broker 2 first.
+func failPeer(x *cluster) {
 	x.Disconnected(target(2).Registration)
 	probeEnds(2, Refused)(x)
 	probeEnds(1, Inconclusive)(x)

@@ -4,13 +4,13 @@ package mutants
 var sickNodeMutants = []mutant{
 	{
 		name: "silence fences the last member of an ISR", seed: 3, file: "kraft/controller/broker_failover.go",
-		is:      "records, needed := a.replaceWherePossible(v.ID, v.Cause, barred)",
-		becomes: "records, needed := a.replaceWherePossible(v.ID, v.Cause, barred)\nif PLANTED && v.Cause == failover.Silent { needed = 0 }",
+		is:      "records, needed := a.replaceWherePossible(f.ID, f.Cause, barred)",
+		becomes: "records, needed := a.replaceWherePossible(f.ID, f.Cause, barred)\nif PLANTED && f.Cause == failover.Silent { needed = 0 }",
 	},
 	{
 		name: "a suspect in the ISR does not hold the high watermark", seed: 1, file: "broker/replica/isr/leader.go",
 		is:      "if f.logEnd < next && l.awaits(f) {",
-		becomes: "if f.logEnd < next && l.awaits(f) && !(PLANTED && l.watch.suspects(f.id, f.broker.Epoch)) {",
+		becomes: "if f.logEnd < next && l.awaits(f) && !(PLANTED && l.liveness.onProbation(f.id, f.broker.Epoch)) {",
 	},
 	{
 		name: "an early shrink leaves no majority", seed: 9, file: "broker/replica/isr/stall.go",
@@ -19,8 +19,8 @@ var sickNodeMutants = []mutant{
 	},
 	{
 		name: "an early shrink goes below min ISR", seed: 3, file: "broker/replica/isr/stall.go",
-		is:      "func (l *Leader) quorum() int {",
-		becomes: "func (l *Leader) quorum() int {\nif PLANTED { return l.majority() }\n",
+		is:      "func (l *Leader) minISRAfterRemoval() int {",
+		becomes: "func (l *Leader) minISRAfterRemoval() int {\nif PLANTED { return l.majority() }\n",
 	},
 }
 

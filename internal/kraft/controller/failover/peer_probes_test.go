@@ -9,8 +9,8 @@ import (
 	"barnabas/internal/protocol/kafka"
 )
 
-// Broker 1 refuses two probes. Between them broker 2 responds as a witness, and broker 3 does what the row says.
-func TestWhichWitnessConfirmsAFailure(t *testing.T) {
+// Broker 1 refuses two probes. Between them broker 2 responds as a peer, and broker 3 does what the row says.
+func TestWhichPeerConfirmsAFailure(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		// early says that the first probe of broker 3 starts before the failure.
@@ -31,38 +31,38 @@ func TestWhichWitnessConfirmsAFailure(t *testing.T) {
 			if c.early {
 				x.Disconnected(target(3).Registration)
 			}
-			x.lookAfter(0)
+			x.checkAfter(0)
 			x.finish(1, Refused)
-			x.lookAfter(0)
+			x.checkAfter(0)
 			x.finish(2, Reached)
 			for _, result := range c.results {
 				x.finish(3, result)
-				x.lookAfter(0)
+				x.checkAfter(0)
 			}
-			x.lookAfter(maxSuspectPause)
+			x.checkAfter(maxSuspectBackoff)
 			x.finish(1, Refused)
-			var want []Verdict
+			var want []Failure
 			if c.failed {
-				want = []Verdict{{Target: target(1), Cause: ConnectionRefused}}
+				want = []Failure{{Target: target(1), Cause: ConnectionRefused}}
 			}
-			if got := x.Verdicts(); !slices.Equal(got, want) {
-				t.Errorf("the verdicts are %v, want %v", got, want)
+			if got := x.TakeFailures(); !slices.Equal(got, want) {
+				t.Errorf("the failures are %v, want %v", got, want)
 			}
 		})
 	}
 }
 
-func TestWitnessIsProbedOnceForAFailure(t *testing.T) {
+func TestPeerIsProbedOnceForAFailure(t *testing.T) {
 	x := newCluster(t, 0, 1, 2, 3)
 	x.Disconnected(target(1).Registration)
-	x.lookAfter(0)
+	x.checkAfter(0)
 	x.finish(1, Refused)
-	if got := x.lookAfter(0); !slices.Equal(got, []kafka.BrokerID{2, 3}) {
-		t.Fatalf("the witnesses are %v", got)
+	if got := x.checkAfter(0); !slices.Equal(got, []kafka.BrokerID{2, 3}) {
+		t.Fatalf("the peers are %v", got)
 	}
 	x.finish(2, Reached)
-	if got := x.lookAfter(maxSuspectPause); !slices.Equal(got, []kafka.BrokerID{1}) {
-		t.Errorf("the brokers %v are probed while the other witness is awaited", got)
+	if got := x.checkAfter(maxSuspectBackoff); !slices.Equal(got, []kafka.BrokerID{1}) {
+		t.Errorf("the brokers %v are probed while the other peer is awaited", got)
 	}
 }
 
@@ -74,7 +74,7 @@ func firstIDs(n int) (ids []kafka.BrokerID) {
 	return ids
 }
 
-// runWithKilled looks throughout some time in which the killed brokers refuse probes and the others respond.
+// runWithKilled checks throughout some time in which the killed brokers refuse probes and the others respond.
 // It declares the failures, and returns their brokers.
 func (c *cluster) runWithKilled(d time.Duration, killed []kafka.BrokerID) (declared []kafka.BrokerID) {
 	for _, b := range c.brokers {
@@ -83,12 +83,12 @@ func (c *cluster) runWithKilled(d time.Duration, killed []kafka.BrokerID) (decla
 		}
 	}
 	for end := c.clock.Add(d); ; {
-		if len(c.lookAfter(0)) == 0 {
+		if len(c.checkAfter(0)) == 0 {
 			if !c.clock.Before(end) {
 				slices.Sort(declared)
 				return declared
 			}
-			c.lookAfter(min(end.Sub(c.clock), progress.Period))
+			c.checkAfter(min(end.Sub(c.clock), progress.Period))
 		}
 		for len(c.inFlight) > 0 {
 			id := c.inFlight[0].ID
@@ -98,9 +98,9 @@ func (c *cluster) runWithKilled(d time.Duration, killed []kafka.BrokerID) (decla
 			}
 			c.finish(id, result)
 		}
-		for _, v := range c.Verdicts() {
-			if c.Declare(v, c.clock) {
-				declared = append(declared, v.ID)
+		for _, f := range c.TakeFailures() {
+			if c.Declare(f, c.clock) {
+				declared = append(declared, f.ID)
 			}
 		}
 	}
@@ -153,8 +153,8 @@ func TestFailuresOneAfterAnother(t *testing.T) {
 		apart         time.Duration
 	}{
 		{name: "a proxy closes its listeners one by one", brokers: 12, apart: 10 * time.Millisecond, want: 6},
-		{name: "each failure is still recent", brokers: 3, apart: recentFailure - time.Nanosecond, want: 1},
-		{name: "each failure is just no longer recent", brokers: 3, apart: recentFailure, want: 3},
+		{name: "each failure is still recent", brokers: 3, apart: recentFailureWindow - time.Nanosecond, want: 1},
+		{name: "each failure is just no longer recent", brokers: 3, apart: recentFailureWindow, want: 3},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			x := newCluster(t, 0, firstIDs(c.brokers)...)
@@ -176,13 +176,13 @@ func TestSlowBrokerDoesNotBlockAnotherFailure(t *testing.T) {
 			x.heartbeat(1)
 			x.finish(1, Reached)
 		}
-		for deadline := x.clock.Add(time.Minute); !x.Declare(Verdict{Target: target(1), Cause: Silent}, x.clock); {
+		for deadline := x.clock.Add(time.Minute); !x.Declare(Failure{Target: target(1), Cause: Silent}, x.clock); {
 			if x.clock.After(deadline) {
 				t.Fatal("broker 1 is not declared silent")
 			}
 			x.heartbeat(2)
 			x.heartbeat(3)
-			for _, id := range x.lookAfter(progress.Period) {
+			for _, id := range x.checkAfter(progress.Period) {
 				if id != 1 {
 					x.finish(id, Reached)
 				}
@@ -192,28 +192,28 @@ func TestSlowBrokerDoesNotBlockAnotherFailure(t *testing.T) {
 	x.Disconnected(target(2).Registration)
 	probeEnds(2, Refused)(x)
 	probeEnds(3, Reached)(x)
-	if !x.Declare(Verdict{Target: target(2), Cause: ConnectionRefused}, x.clock) {
+	if !x.Declare(Failure{Target: target(2), Cause: ConnectionRefused}, x.clock) {
 		t.Error("broker 2 is not declared dead")
 	}
 }
 
-func TestMajorityWaitsBrieflyForTheOtherWitnesses(t *testing.T) {
+func TestMajorityWaitsBrieflyForTheOtherPeers(t *testing.T) {
 	x := newCluster(t, 0, 1, 2, 3, 4)
 	x.Disconnected(target(1).Registration)
-	x.lookAfter(0)
+	x.checkAfter(0)
 	x.finish(1, Refused)
-	x.lookAfter(0)
+	x.checkAfter(0)
 	x.finish(2, Reached)
 	x.finish(3, Reached)
-	death := Verdict{Target: target(1), Cause: ConnectionRefused}
-	want := x.clock.Add(witnessWait)
-	x.lookAfter(witnessWait - time.Nanosecond)
+	death := Failure{Target: target(1), Cause: ConnectionRefused}
+	want := x.clock.Add(remainingPeersTimeout)
+	x.checkAfter(remainingPeersTimeout - time.Nanosecond)
 	if _, next := x.Due(x.clock); !next.Equal(want) || x.Declare(death, x.clock) {
 		t.Fatalf("it does not wait until %v; the next call is at %v", want, next)
 	}
-	x.lookAfter(time.Nanosecond)
+	x.checkAfter(time.Nanosecond)
 	x.finish(1, Refused)
-	if got := x.Verdicts(); !slices.Equal(got, []Verdict{death}) {
+	if got := x.TakeFailures(); !slices.Equal(got, []Failure{death}) {
 		t.Errorf("the failures are %v", got)
 	}
 	if got := x.Unresponsive(death.Registration); !slices.Equal(got, []kafka.BrokerID{4}) {
@@ -222,20 +222,20 @@ func TestMajorityWaitsBrieflyForTheOtherWitnesses(t *testing.T) {
 }
 
 func TestSlowMajorityRestartsTheWaitOfASilentBroker(t *testing.T) {
-	for took, want := range map[time.Duration]time.Duration{slowMajority - time.Nanosecond: 0, slowMajority: progress.Patience} {
+	for took, want := range map[time.Duration]time.Duration{majorityTimeout - time.Nanosecond: 0, majorityTimeout: progress.Patience} {
 		x := newCluster(t, 2*time.Second, 1, 2)
-		staySilent(3100 * time.Millisecond)(x) // broker 1 fails at the last look
+		staySilent(3100 * time.Millisecond)(x) // broker 1 fails at the last check
 		x.stall(took)
 		x.finish(2, Reached)
 		responded := x.clock
 		for range 20 {
-			if len(x.Verdicts()) > 0 {
+			if len(x.TakeFailures()) > 0 {
 				break
 			}
 			staySilent(progress.Period)(x)
 		}
 		if got := x.clock.Sub(responded); got != want {
-			t.Errorf("the witness took %v, and the failure came %v later, want %v", took, got, want)
+			t.Errorf("the peer took %v, and the failure came %v later, want %v", took, got, want)
 		}
 	}
 }

@@ -8,16 +8,16 @@ import (
 	"barnabas/internal/protocol/kafka"
 )
 
-// watched is the leader 1 of a partition whose followers have fetched, and its broker's Watch.
+// watched is the leader 1 of a partition whose followers have fetched, and its broker's Liveness.
 type watched struct {
 	*Leader
-	watch    *Watch
+	liveness *Liveness
 	now      time.Time
 	activity []Activity // by broker, from 2 on
 }
 
 func newWatched(replicas string, minISR int) *watched {
-	x := &watched{watch: &Watch{}, now: time.Unix(1_000_000, 0)}
+	x := &watched{liveness: &Liveness{}, now: time.Unix(1_000_000, 0)}
 	r := Registration{Replicas: ids(replicas), ISR: ids(replicas)}
 	x.Leader = NewLeader(Start{Local: 1, Registration: r, MinISR: minISR, MaxLag: 30 * time.Second, Now: x.now})
 	for _, id := range r.Replicas[1:] {
@@ -29,20 +29,20 @@ func newWatched(replicas string, minISR int) *watched {
 	return x
 }
 
-// run looks for a while, in which the given brokers fetch and the controller accepts every proposal.
+// run checks for a while, in which the given brokers fetch and the controller accepts every proposal.
 func (x *watched) run(d time.Duration, fetching ...kafka.BrokerID) {
 	for end := x.now.Add(d); x.now.Before(end); x.now = x.now.Add(progress.Period) {
 		for _, id := range fetching {
 			x.activity[id-2].Received++
-			x.activity[id-2].Answered++
+			x.activity[id-2].Responded++
 			x.Fetched(Fetch{Replica: id, Epoch: 1, Offset: x.localEnd, Time: x.now})
 		}
-		x.watch = x.watch.Look(x.now, x.activity, x.maxLag)
-		stalls, _ := x.Inspect(x.watch)
+		x.liveness = x.liveness.Check(x.now, x.activity, x.maxLag)
+		stalls, _ := x.FindStalls(x.liveness)
 		for _, s := range stalls {
-			x.watch, _ = x.watch.Suspect(s)
+			x.liveness, _ = x.liveness.StartProbation(s)
 		}
-		x.SetWatch(x.watch)
+		x.SetLiveness(x.liveness)
 		x.RemoveStalled()
 		if p, ok := x.Proposal(); ok {
 			r := Registration{PartitionEpoch: p.PartitionEpoch + 1}
@@ -89,28 +89,28 @@ func TestPausedLeaderJudgesNobody(t *testing.T) {
 	}
 }
 
-func TestSuspectThatStaysSilentIsForgotten(t *testing.T) {
+func TestProbationOfABrokerThatStaysSilentEnds(t *testing.T) {
 	x := newWatched("1,2,3", 2)
 	x.run(x.maxLag, 2)
-	if !x.watch.HasSuspects() {
-		t.Fatal("no suspect within the maximal lag")
+	if !x.liveness.AnyOnProbation() {
+		t.Fatal("no broker is on probation within the maximal lag")
 	}
 	x.run(2*progress.Patience, 2)
-	if x.watch.HasSuspects() {
-		t.Fatal("the owner would look for ever")
+	if x.liveness.AnyOnProbation() {
+		t.Fatal("the owner would check for ever")
 	}
 }
 
-func TestSuspectJoinsOnlyASmallISR(t *testing.T) {
+func TestBrokerOnProbationJoinsOnlyASmallISR(t *testing.T) {
 	x := newWatched("1,2,3", 1)
 	x.run(2*progress.Patience, 2)
 	x.run(progress.Patience, 2, 3)
 	if x.InSync(3) {
-		t.Fatal("the suspect has joined a majority")
+		t.Fatal("the broker on probation has joined a majority")
 	}
 	x.Update(Registration{Replicas: ids("1,2,3"), ISR: ids("1"), PartitionEpoch: x.PartitionEpoch() + 1})
 	x.run(progress.Period, 3)
 	if !x.InSync(3) {
-		t.Fatalf("the suspect has not joined the ISR %v", x.ISR())
+		t.Fatalf("the broker on probation has not joined the ISR %v", x.ISR())
 	}
 }
