@@ -43,7 +43,7 @@ func (m *Manager) noteRegistration(applied *image.Image) {
 		if b := applied.Cluster.Broker(m.env.self); b == nil || b.Epoch >= own {
 			if !m.env.registered.Swap(true) {
 				m.resumeTiering()
-				m.env.comparisons.hurry()
+				m.env.comparisons.runSoon()
 			}
 		}
 	}
@@ -220,7 +220,7 @@ func (m *Manager) newSettings(c *config.Broker, topic string, overrides map[stri
 		m.env.log.Error("uploads and retention of a topic are paused until its configuration is corrected with barnabas configs --alter", "topic", topic, "key", remoteStorageKey)
 	}
 	if t.RestoreInProgress {
-		holdForRestore(&t)
+		applyRestoreSettings(&t)
 	}
 	if kafka.IsInternalTopic(topic) || topic == remotelog.MetadataTopic {
 		t.RemoteStorageEnable = false

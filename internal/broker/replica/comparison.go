@@ -19,14 +19,15 @@ type comparison struct {
 	leader kafka.BrokerID
 	begun  time.Time
 
-	reports  map[kafka.BrokerID]report
-	failures int
-	cause    error     // of the latest failure
-	proposed time.Time // zero before the first proposal
-	conflict string    // of the latest verdict
+	reports    map[kafka.BrokerID]report
+	failures   int
+	lastErr    error
+	proposedAt time.Time // zero before the first proposal
+	conflict   string    // of the latest plan
 }
 
-// report holds until its broker restarts, because an operator may change the files in between.
+// report is valid only while its broker keeps the broker epoch. If the broker restarts, it must report again,
+// because an operator may have changed its files while it was stopped.
 type report struct {
 	logcompare.Report
 	brokerEpoch kafka.BrokerEpoch
@@ -35,8 +36,8 @@ type report struct {
 func newComparisonLocked(p *Partition, r *role) *comparison {
 	snap := r.log.Snapshot()
 	log := logcompare.Log{
-		Epoch: snap.LastBatchEpoch(), Start: snap.LogStart(), End: snap.LogEnd(), HighWatermark: snap.HighWatermark(),
-		Latest: snap.LastBatchEpoch() == p.wanted.lastServed, EpochAt: snap.EpochOf, BatchAt: p.batchAt,
+		LastEpoch: snap.LastBatchEpoch(), Start: snap.LogStart(), End: snap.LogEnd(), HighWatermark: snap.HighWatermark(),
+		NoLaterLeader: snap.LastBatchEpoch() == p.wanted.lastServed, EpochAt: snap.EpochOf, BatchAt: p.batchAt,
 	}
 	log.EpochEnd = func(epoch kafka.LeaderEpoch) kafka.Offset {
 		_, end := snap.EndOffsetForEpoch(epoch)
@@ -48,7 +49,8 @@ func newComparisonLocked(p *Partition, r *role) *comparison {
 	}
 }
 
-// batchAt reads a batch for a comparison. Errors are left to the readers that serve clients.
+// batchAt reads a batch for a comparison. It returns zeros after an error, and leaves the handling of
+// damage to the readers that serve clients.
 func (p *Partition) batchAt(o kafka.Offset) (record.Identity, int) {
 	for range staleLimit {
 		r := p.role.Load()
@@ -63,14 +65,17 @@ func (p *Partition) batchAt(o kafka.Offset) (record.Identity, int) {
 	return record.Identity{}, 0
 }
 
-func (c *comparison) follows() bool { return c.leader != c.p.env.self }
+func (c *comparison) isFollower() bool { return c.leader != c.p.env.self }
 
-func (c *comparison) over() bool {
+// isObsolete reports whether the partition has left the role for which the comparison began.
+func (c *comparison) isObsolete() bool {
 	r := c.p.role.Load()
-	return r.phase != online || r.leaderEpoch != c.LeaderEpoch || r.leaderID != c.leader || (!c.follows() && !r.recovering)
+	leaderChanged := r.leaderEpoch != c.LeaderEpoch || r.leaderID != c.leader
+	recoveryEnded := !c.isFollower() && !r.recovering
+	return r.phase != online || leaderChanged || recoveryEnded
 }
 
 func (c *comparison) fail(id kafka.BrokerID, err error) {
 	c.failures++
-	c.cause = fmt.Errorf("broker %d: %w", id, err)
+	c.lastErr = fmt.Errorf("broker %d: %w", id, err)
 }

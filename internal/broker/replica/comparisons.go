@@ -22,10 +22,11 @@ const (
 )
 
 // comparisons drives the replicas that compare their logs with those of other brokers. A leader in the state
-// RECOVERING asks all live replicas, and then proposes to the controller either to end the state or to elect
-// a replica that is ahead. A follower asks its leader.
+// RECOVERING queries all live replicas, and then proposes to the controller either to end the state or to elect
+// a replica that is ahead. A follower queries its leader.
 //
-// A step looks at all of them and does what is due, so a lost response or a rejected proposal needs
+// The work is done in steps (Run). Each step goes through all running comparisons, requests the reports that are
+// still absent, and repeats the proposals that have had no effect. So a lost response or a rejected proposal needs
 // no handling of its own. No step is scheduled while nothing is compared.
 type comparisons struct {
 	m      *Manager
@@ -38,121 +39,116 @@ type comparisons struct {
 	querying map[kafka.BrokerID]bool // a query is in flight
 	pause    time.Duration
 	due      time.Time // of the next step; zero if none is scheduled
-	warned   time.Time
+	warnedAt time.Time
 	closed   bool
 }
 
 func newComparisons(m *Manager) *comparisons {
-	r := &comparisons{
+	cs := &comparisons{
 		m: m, peers: m.opts.Peers, dialed: newDialedPeers(m),
 		running: map[*Partition]*comparison{}, querying: map[kafka.BrokerID]bool{},
 	}
-	if r.peers == nil {
-		r.peers = r.dialed
+	if cs.peers == nil {
+		cs.peers = cs.dialed
 	}
-	return r
+	return cs
 }
 
-// begin starts a comparison, unless the partition has the same one. It is called with the append lock.
-func (r *comparisons) begin(c *comparison) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if old := r.running[c.p]; old != nil && old.LeaderEpoch == c.LeaderEpoch && old.MustServe == c.MustServe {
+// begin starts a comparison, unless an equivalent one is running for the partition. The caller holds the append lock.
+func (cs *comparisons) begin(c *comparison) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	if old := cs.running[c.p]; old != nil && old.LeaderEpoch == c.LeaderEpoch && old.AwaitServing == c.AwaitServing {
 		return
 	}
-	r.running[c.p] = c
-	r.pause = firstComparisonPause
-	r.scheduleLocked(r.pause)
+	cs.running[c.p] = c
+	cs.pause = firstComparisonPause
+	cs.scheduleLocked(cs.pause)
 }
 
-// hurry ends the pause before the next step.
-func (r *comparisons) hurry() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if len(r.running) > 0 {
-		r.pause = firstComparisonPause
-		r.scheduleLocked(r.pause)
+// runSoon ends the pause before the next step.
+func (cs *comparisons) runSoon() {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	if len(cs.running) > 0 {
+		cs.pause = firstComparisonPause
+		cs.scheduleLocked(cs.pause)
 	}
 }
 
 // scheduleLocked makes sure that a step runs within d.
-func (r *comparisons) scheduleLocked(d time.Duration) {
-	env := r.m.env
+func (cs *comparisons) scheduleLocked(d time.Duration) {
+	env := cs.m.env
 	at := env.now().Add(d)
-	if r.closed || (!r.due.IsZero() && !r.due.After(at)) {
+	if cs.closed || (!cs.due.IsZero() && !cs.due.After(at)) {
 		return
 	}
-	r.due = at
-	env.wheel.Schedule(&r.timer, at, func() { env.answers.submit(r) })
+	cs.due = at
+	env.wheel.Schedule(&cs.timer, at, func() { env.answers.submit(cs) })
 }
 
 // Run is one step.
-func (r *comparisons) Run() {
-	r.mu.Lock()
-	r.due = time.Time{}
-	queries, proposals, stuck := r.planLocked()
-	if len(r.running) > 0 {
-		r.pause = min(2*r.pause, lastComparisonPause)
-		r.scheduleLocked(r.pause)
+func (cs *comparisons) Run() {
+	cs.mu.Lock()
+	cs.due = time.Time{}
+	queries, proposals, stuck := cs.planLocked()
+	if len(cs.running) > 0 {
+		cs.pause = min(2*cs.pause, lastComparisonPause)
+		cs.scheduleLocked(cs.pause)
 	}
-	r.mu.Unlock()
+	cs.mu.Unlock()
 
-	r.logProposals(proposals)
-	r.logStuck(stuck)
-	alter := r.m.env.alter
+	cs.logProposals(proposals)
+	cs.logStuck(stuck)
+	alter := cs.m.env.alter
 	alter.hold()
-	for _, v := range proposals {
-		alter.propose(v.c.p, v.proposal)
+	for _, plan := range proposals {
+		alter.propose(plan.c.p, plan.proposal)
 	}
 	alter.release()
 	for _, q := range queries {
-		r.send(q)
+		cs.send(q)
 	}
 }
 
-// query is the comparisons that ask one replica together.
+// query is one logcompare.Exchange with another broker, for all comparisons that need its report.
 type query struct {
 	replica     kafka.BrokerID
 	comparisons []*comparison
 	brokerEpoch kafka.BrokerEpoch // of the replica, before the first request
 }
 
-// planLocked drops the comparisons that are over, and returns what the others need now. stuck are
-// those that are due for a log line.
-func (r *comparisons) planLocked() (queries []*query, proposals, stuck []verdict) {
-	img := r.m.image.Load()
-	env := r.m.env
-	maps.DeleteFunc(r.running, func(_ *Partition, c *comparison) bool { return c.over() })
+// planLocked drops the comparisons that are obsolete, and returns what the others need now: the queries to send,
+// the plans whose proposals are to be sent, and the plans that are to be logged as stuck.
+func (cs *comparisons) planLocked() (queries []*query, proposals, stuck []comparisonPlan) {
+	img := cs.m.image.Load()
+	env := cs.m.env
+	maps.DeleteFunc(cs.running, func(_ *Partition, c *comparison) bool { return c.isObsolete() })
 	if !env.registered.Load() {
 		return nil, nil, nil // the roles are those of the previous process
 	}
 	now := env.now()
 	byBroker := map[kafka.BrokerID]*query{}
-	for _, p := range slices.SortedFunc(maps.Keys(r.running), bySeq) {
-		c := r.running[p]
-		v := verdict{c: c, cause: c.cause, missing: []kafka.BrokerID{c.leader}}
-		if !c.follows() {
-			v = c.judge(img, now)
+	for _, p := range slices.SortedFunc(maps.Keys(cs.running), bySeq) {
+		c := cs.running[p]
+		plan := comparisonPlan{c: c, lastErr: c.lastErr, unreported: []kafka.BrokerID{c.leader}}
+		if !c.isFollower() {
+			plan = c.planAsLeader(img, now)
 		}
-		if v.propose {
-			proposals = append(proposals, v)
+		if plan.propose {
+			proposals = append(proposals, plan)
 		}
-		// A follower is not stuck before its first attempt, and a recovering leader says itself what it waits for.
-		excused := c.follows() && (c.failures == 0 || c.MustServe)
-		overdue := !excused && now.Sub(c.begun) >= stuckAfter && now.Sub(r.warned) >= stuckLogInterval
-		if v.conflict != c.conflict && v.conflict != "" {
-			stuck = append(stuck, v)
-		} else if overdue && v.conflict == "" {
-			stuck = append(stuck, v)
+		if cs.shouldLogStuckLocked(plan, now) {
+			stuck = append(stuck, plan)
 		}
-		c.conflict = v.conflict
-		for _, id := range v.missing {
+		c.conflict = plan.conflict
+		for _, id := range plan.unreported {
 			q := byBroker[id]
-			if b := img.Cluster.Broker(id); q == nil && b != nil && !r.querying[id] {
+			if b := img.Cluster.Broker(id); q == nil && b != nil && !cs.querying[id] {
 				q = &query{replica: id, brokerEpoch: b.Epoch}
 				byBroker[id] = q
 				queries = append(queries, q)
-				r.querying[id] = true
+				cs.querying[id] = true
 			}
 			if q != nil {
 				q.comparisons = append(q.comparisons, c)
@@ -160,66 +156,84 @@ func (r *comparisons) planLocked() (queries []*query, proposals, stuck []verdict
 		}
 	}
 	for _, q := range queries {
-		q.choose()
+		q.limit()
 	}
-	if slices.ContainsFunc(stuck, func(v verdict) bool { return v.conflict == "" }) {
-		r.warned = now
+	if slices.ContainsFunc(stuck, func(plan comparisonPlan) bool { return plan.conflict == "" }) {
+		cs.warnedAt = now
 	}
 	return queries, proposals, stuck
 }
 
-// choose limits the query to maxSubjects. Those that have failed least often come first, so that
+// shouldLogStuckLocked reports whether a step logs that a comparison makes no progress. A conflict is logged
+// at once, and again only if it changes. Any other wait is logged after stuckAfter, at most once in
+// stuckLogInterval for the whole broker.
+func (cs *comparisons) shouldLogStuckLocked(plan comparisonPlan, now time.Time) bool {
+	c := plan.c
+	if plan.conflict != "" {
+		return plan.conflict != c.conflict
+	}
+	// A follower is not stuck before one of its queries has failed. Nor does it log its wait for a leader that
+	// may be recovering, because such a leader logs what it waits for.
+	if c.isFollower() && (c.failures == 0 || c.AwaitServing) {
+		return false
+	}
+	return now.Sub(c.begun) >= stuckAfter && now.Sub(cs.warnedAt) >= stuckLogInterval
+}
+
+// limit cuts the query down to maxSubjects. The comparisons that have failed least often come first, so that
 // partitions which a replica cannot report do not block the others.
-func (q *query) choose() {
+func (q *query) limit() {
 	if len(q.comparisons) > maxSubjects {
 		slices.SortStableFunc(q.comparisons, func(a, b *comparison) int { return a.failures - b.failures })
 		q.comparisons = q.comparisons[:maxSubjects]
 	}
 }
 
-func (r *comparisons) send(q *query) {
+func (cs *comparisons) send(q *query) {
 	subjects := make([]logcompare.Subject, len(q.comparisons))
 	for i, c := range q.comparisons {
 		subjects[i] = c.Subject
 	}
-	r.exchange(q, logcompare.NewExchange(q.replica, subjects))
+	cs.exchange(q, logcompare.NewExchange(q.replica, subjects))
 }
 
 // exchange sends the remaining requests of a query, one after the other.
-func (r *comparisons) exchange(q *query, x *logcompare.Exchange) {
+func (cs *comparisons) exchange(q *query, x *logcompare.Exchange) {
 	request := x.Next()
 	if request == nil {
-		r.finish(q, x.Results())
+		cs.finish(q, x.Results())
 		return
 	}
-	r.peers.Send(q.replica, request, func(response kmsg.Response, err error) {
+	cs.peers.Send(q.replica, request, func(response kmsg.Response, err error) {
 		if err != nil {
-			r.finish(q, slices.Repeat([]logcompare.Result{{Err: err}}, len(q.comparisons)))
+			cs.finish(q, slices.Repeat([]logcompare.Result{{Err: err}}, len(q.comparisons)))
 			return
 		}
-		x.Take(response)
-		r.exchange(q, x)
+		x.HandleResponse(response)
+		cs.exchange(q, x)
 	})
 }
 
 // conflictOf returns why the recovering leader of a partition waits for an operator, or "".
-func (r *comparisons) conflictOf(p *Partition) string {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if c := r.running[p]; c != nil && !c.over() {
+func (cs *comparisons) conflictOf(p *Partition) string {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	if c := cs.running[p]; c != nil && !c.isObsolete() {
 		return c.conflict
 	}
 	return ""
 }
 
-// finish takes in the results of a query.
-func (r *comparisons) finish(q *query, results []logcompare.Result) {
+// finish processes the results of a query. A leader's comparison stores the report for the next step. A follower's
+// comparison ends with its report, or with an empty one if the leader refuses to be compared. After any other
+// error, a later step repeats the query.
+func (cs *comparisons) finish(q *query, results []logcompare.Result) {
 	var followers []int
-	r.mu.Lock()
-	delete(r.querying, q.replica)
+	cs.mu.Lock()
+	delete(cs.querying, q.replica)
 	for i, c := range q.comparisons {
 		switch err := results[i].Err; {
-		case c.follows() && (err == nil || refusesComparison(err)):
+		case c.isFollower() && (err == nil || refusesComparison(err)):
 			followers = append(followers, i)
 		case err != nil:
 			c.fail(q.replica, err)
@@ -227,22 +241,22 @@ func (r *comparisons) finish(q *query, results []logcompare.Result) {
 		default:
 			c.reports[q.replica] = report{Report: results[i].Report, brokerEpoch: q.brokerEpoch}
 		}
-		if c.follows() && r.running[c.p] == c {
-			delete(r.running, c.p)
+		if c.isFollower() && cs.running[c.p] == c {
+			delete(cs.running, c.p)
 		}
-		r.scheduleLocked(0)
+		cs.scheduleLocked(0)
 	}
-	r.mu.Unlock()
+	cs.mu.Unlock()
 	for _, i := range followers {
 		c := q.comparisons[i]
 		c.p.comparedWithLeader(c.LeaderEpoch, results[i].Report)
 	}
 }
 
-func (r *comparisons) close() {
-	r.mu.Lock()
-	r.closed = true
-	r.mu.Unlock()
-	r.m.env.wheel.Cancel(&r.timer)
-	r.dialed.close()
+func (cs *comparisons) close() {
+	cs.mu.Lock()
+	cs.closed = true
+	cs.mu.Unlock()
+	cs.m.env.wheel.Cancel(&cs.timer)
+	cs.dialed.close()
 }

@@ -102,7 +102,7 @@ func (p *Partition) raiseLogStart(w *waitingDeletion) (code kafka.ErrorCode, d *
 	if code := r.forClient(kafka.NoLeaderEpoch); code != kafka.ErrNone {
 		return code, nil
 	}
-	if t := &r.settings.topic; t.Compact && !t.Delete && !r.held() {
+	if t := &r.settings.topic; t.Compact && !t.Delete && !r.restoreInProgress() {
 		return kafka.ErrPolicyViolation, nil
 	}
 	to, before := x.Offset, r.log.LogStart()

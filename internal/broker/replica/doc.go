@@ -74,8 +74,8 @@
 //     a marker. It empties its log instead, but not while it is in the ISR or the ELR.
 //  11. After a start or a possibly unclean election, a follower fetches only when its last batch in common
 //     with the leader has been compared. So a log of another history does not join the ISR.
-//  12. Only imports append to the log of a held topic, and only at its end. Every log end that an
-//     import's answer gives is committed.
+//  12. Only imports append to the log of a topic that is being restored, and only at its end. Every log end
+//     that an import's answer gives is committed.
 //  13. A write with acks=1 is acknowledged only when every replica that may succeed the leader has it, or
 //     while the broker has a lease (package lease).
 //  14. A replica that knows of a reset neither leads nor follows with a log from before it, and the reset
@@ -122,7 +122,7 @@
 //	flush.go               group commit
 //	produce.go             a run of Produce requests
 //	produce_wait.go        answers that wait
-//	import.go              topics that a restore holds, and batches that keep their offsets
+//	import.go              topics that are being restored, and batches that keep their offsets
 //	reset.go               emptying a partition of a followed topic
 //	verify.go              producers whose transaction begins in a partition
 //	leader.go              the leader role: driving package isr

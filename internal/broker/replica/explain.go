@@ -47,7 +47,7 @@ func (m *Manager) facts(p *Partition) why.Facts {
 	}
 	f.Conflict = p.conflict()
 	f.Restoring = m.env.restores.reasonOf(p)
-	f.Held = r.held()
+	f.RestoreInProgress = r.restoreInProgress()
 	if r.settings.topic.Followed() {
 		f.Follows = r.settings.topic.RestoreFollows
 	}

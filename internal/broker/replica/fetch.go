@@ -56,7 +56,7 @@ func (x *servedPartition) Role(access fetchserver.Access, epoch kafka.LeaderEpoc
 	r := x.role.Load()
 	return fetchserver.Role{
 		Log: r.log, Leader: r.leaderID, LeaderEpoch: r.leaderEpoch, Refusal: r.forFetch(access, epoch),
-		Code: r.code, Gone: r.gone(), Restoring: r.restoring, Held: r.held(),
+		Code: r.code, Gone: r.gone(), Restoring: r.restoring, RestoreInProgress: r.restoreInProgress(),
 		Throttled: access == fetchserver.Replication && r.settings.leaderThrottled.Has(x.id.Partition, x.env.self),
 	}
 }

@@ -30,7 +30,7 @@ func (c *cluster) files(id kafka.BrokerID) string {
 }
 
 func TestFollowedTopicIsCompactedWithoutASegmentForEachBatch(t *testing.T) {
-	inRunningCluster(t, 3, []string{heldTopic, followedTopic, "cleanup.policy=compact", "min.cleanable.dirty.ratio=0"}, func(c *cluster) {
+	inRunningCluster(t, 3, []string{topicInRestore, followedTopic, "cleanup.policy=compact", "min.cleanable.dirty.ratio=0"}, func(c *cluster) {
 		c.load(0, 5)
 		for _, b := range c.members {
 			expect(c.t, "files after the load", c.files(b.id), "0.log")
@@ -44,7 +44,7 @@ func TestFollowedTopicIsCompactedWithoutASegmentForEachBatch(t *testing.T) {
 
 func TestFollowedTopicLosesOnlyWhatIsBelowItsLogStart(t *testing.T) {
 	for _, policy := range []string{"delete", "compact"} {
-		settings := []string{heldTopic, followedTopic, oneEach, "cleanup.policy=" + policy, "retention.bytes=1", "min.compaction.lag.ms=9000000000000"}
+		settings := []string{topicInRestore, followedTopic, oneEach, "cleanup.policy=" + policy, "retention.bytes=1", "min.compaction.lag.ms=9000000000000"}
 		inRunningCluster(t, 3, settings, func(c *cluster) {
 			c.load(0, 3)
 			c.run(time.Minute)
@@ -64,7 +64,7 @@ func TestFollowedTopicLosesOnlyWhatIsBelowItsLogStart(t *testing.T) {
 
 func TestFollowedTopicNamesThePromotionInsteadOfARestore(t *testing.T) {
 	n := newNode(t, oneDisk())
-	n.create("a", 1, heldTopic, followedTopic)
+	n.create("a", 1, topicInRestore, followedTopic)
 	n.start()
 	defer n.close()
 	refused := n.produce(AcksAll, put{topic: "a", records: keyed("k")})

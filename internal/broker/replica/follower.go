@@ -19,7 +19,7 @@ type following struct {
 	leader      kafka.BrokerID
 	leaderEpoch kafka.LeaderEpoch
 	awaitsSync  bool // the fetcher waits for a flush to end; guarded by p.mu
-	continuity  continuity
+	tombstones  tombstoneEvidence
 	// contradiction says why the log cannot be continued with the leader's; guarded by p.mu.
 	contradiction string
 }
@@ -41,7 +41,7 @@ func (p *Partition) followLocked(r *role) {
 
 func (p *Partition) beginFollowingLocked(r *role) {
 	next := &following{p: p, leader: r.leaderID, leaderEpoch: r.leaderEpoch}
-	next.continuity.requested = p.env.now()
+	next.tombstones.requestedAt = p.env.now()
 	if p.following != nil && p.following.leaderEpoch == r.leaderEpoch {
 		next.contradiction = p.following.contradiction
 	}

@@ -83,7 +83,7 @@ func TestFollowerReportsOnlyALogStartThatIsOnDisk(t *testing.T) {
 		release := make(chan struct{})
 		defer close(release)
 		c.manual = true
-		c.member(2).wrap = func(disk vfs.FS) vfs.FS { return heldCheckpoint{FS: disk, release: release} }
+		c.member(2).wrap = func(disk vfs.FS) vfs.FS { return blockedCheckpoint{FS: disk, release: release} }
 		c.start(2)
 		c.create("a", 1)
 		c.appendAsFollower(2, 9)

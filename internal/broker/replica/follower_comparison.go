@@ -14,9 +14,12 @@ import (
 // another history of the cluster, which has other records under the same epochs. So a log that may have
 // changed since it last matched a leader's is compared with the next one before it fetches (invariant 11).
 
-// compareWithLeaderLocked begins that comparison, if one is due. It takes place once the leader serves.
-// The metadata alone cannot tell that: an Apache Kafka leader serves at once, and stays RECOVERING
-// there until a follower has joined its ISR.
+// compareWithLeaderLocked begins that comparison, if one is due. A log without records needs none, unless it
+// lacks a committed batch, whose offsets may be lost.
+//
+// The logs are compared only once the leader serves. The follower finds that out with a request, because the
+// metadata cannot tell it: an Apache Kafka leader serves at once, but stays RECOVERING in the metadata until
+// a follower has joined its ISR.
 func (p *Partition) compareWithLeaderLocked(r *role) {
 	if !p.uncompared || p.following.contradiction != "" {
 		return
@@ -29,12 +32,13 @@ func (p *Partition) compareWithLeaderLocked(r *role) {
 	default:
 		c := newComparisonLocked(p, r)
 		c.Log.Missing = missing
-		c.MustServe = p.wanted.Recovery == kafka.Recovering
+		c.AwaitServing = p.wanted.Recovery == kafka.Recovering
 		p.env.comparisons.begin(c)
 	}
 }
 
-// comparedWithLeader takes in the result of that comparison, and lets the fetcher look again.
+// comparedWithLeader processes the leader's report, and has the fetcher ask for the partition's position again.
+// If the report shows another history, the log stays uncompared, and awaitComparison handles the contradiction.
 func (p *Partition) comparedWithLeader(epoch kafka.LeaderEpoch, report logcompare.Report) {
 	p.mu.Lock()
 	r := p.role.Load()
@@ -42,23 +46,26 @@ func (p *Partition) comparedWithLeader(epoch kafka.LeaderEpoch, report logcompar
 		p.mu.Unlock()
 		return
 	}
-	p.uncompared = report.Foreign
-	if report.Foreign {
+	contradicts := report.LastCommonBatch == logcompare.BatchDifferent
+	p.uncompared = contradicts
+	if contradicts {
 		p.following.contradiction = report.Contradiction()
 	}
 	p.beginFollowingLocked(r)
 	p.mu.Unlock()
-	if !report.Foreign {
+	if !contradicts {
 		p.endMissing(r.dir, report.Lost)
 	}
 }
 
-// refusesComparison reports whether a leader will never respond. Apache Kafka needs READ on the topic for
-// it, which a broker's principal may lack. The follower then relies on leader epochs, as Apache Kafka's does.
+// refusesComparison reports whether an error means that the leader will never allow a comparison. An Apache Kafka
+// leader requires READ on the topic for these requests, and a broker's principal may lack that permission. The
+// follower then relies on leader epochs alone, as a follower of Apache Kafka does.
 func refusesComparison(err error) bool { return errors.Is(err, kafka.ErrTopicAuthorizationFailed) }
 
-// awaitComparison returns an error while the follower must not fetch. Where unclean elections are
-// allowed, the leader's log wins a contradiction, and the truncation keeps this one's records.
+// awaitComparison returns an error while the follower must not fetch: the comparison has not ended, or it has
+// found a contradiction that an operator must resolve. If the topic allows unclean elections, the leader's log wins a
+// contradiction instead. The follower then truncates its whole log, which sets the records aside, and fetches.
 func (f *following) awaitComparison() error {
 	r := f.lock()
 	if r == nil {

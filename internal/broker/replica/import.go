@@ -13,9 +13,9 @@ import (
 )
 
 var (
-	textHeld     = "The topic is being restored, and serves clients when the restore has removed " + kafka.RestoreInProgressKey + "."
-	textFollowed = "The topic belongs to a standby, and serves clients after barnabas cluster promote."
-	textNotHeld  = "Only a topic that has had " + kafka.RestoreInProgressKey + "=true since its creation takes imports."
+	textRestoreInProgress   = "The topic is being restored, and serves clients when the restore has removed " + kafka.RestoreInProgressKey + "."
+	textFollowed            = "The topic belongs to a standby, and serves clients after barnabas cluster promote."
+	textNoRestoreInProgress = "Only a topic that has had " + kafka.RestoreInProgressKey + "=true since its creation takes imports."
 )
 
 // followedSegmentAge is how long a segment of a followed, compacted topic stays active at least, unless it
@@ -23,9 +23,10 @@ var (
 // But a load of years of sparse records would then get a segment for each batch.
 const followedSegmentAge = time.Minute
 
-// holdForRestore keeps the records of a topic that is being restored in its local log. Only a followed
-// topic is compacted meanwhile.
-func holdForRestore(t *config.Topic) {
+// applyRestoreSettings overrides the configuration of a topic that is being restored, so that its records stay
+// in the local log: retention deletes nothing, and nothing is uploaded. Compaction stops too, except in a
+// followed topic, which is one that a standby keeps importing from its source.
+func applyRestoreSettings(t *config.Topic) {
 	t.RemoteLogCopyDisable = true
 	if t.Followed() {
 		stopRetention(t)
@@ -39,24 +40,27 @@ func holdForRestore(t *config.Topic) {
 	}
 }
 
-// held reports whether the topic is being restored. That ends once and never begins, so a check that
-// finds it false needs no lock.
-func (r *role) held() bool { return r.settings.topic.RestoreInProgress }
+// restoreInProgress reports whether the topic is being restored from a backup, or belongs to a standby. A topic
+// is created in that state and never returns to it, so a check that finds it false needs no lock. It has
+// nothing to do with role.restoring, which is about remote storage.
+func (r *role) restoreInProgress() bool { return r.settings.topic.RestoreInProgress }
 
-// heldText returns the message for a producer of a held topic.
-func (r *role) heldText() *string {
+// restoreInProgressText returns the message for a producer of a topic that is being restored.
+func (r *role) restoreInProgressText() *string {
 	if r.settings.topic.Followed() {
 		return &textFollowed
 	}
-	return &textHeld
+	return &textRestoreInProgress
 }
 
-// Import takes in a Produce request whose batches keep their offsets. An append may have several
-// batches, or none. Its BaseOffset is answered as follows, and only when the log is committed up to
-// the end that the answer implies (invariant 12):
+// Import handles a Produce request whose batches keep their offsets. An append may have several
+// batches, or none. The BaseOffset of its response tells the importer where the log ends:
 //
-//   - without an error, that of its first batch, or the log end if it has none;
-//   - with OFFSET_OUT_OF_RANGE, the log end, at which its batches do not begin.
+//   - Without an error, it is the offset of the first batch, or the log end if the append has no batch.
+//   - With OFFSET_OUT_OF_RANGE, the batches do not begin at the log end, and it is that log end.
+//
+// The importer continues from there, so a change of the leader must not take that end back. Both responses
+// therefore wait until the log is committed up to the end that they imply (invariant 12).
 func (m *Manager) Import(p *Produce) {
 	caller := &importCaller{ProduceCaller: p.Caller}
 	p.Caller = caller
@@ -71,10 +75,11 @@ func (m *Manager) Import(p *Produce) {
 	m.env.wake(&woken)
 }
 
-// importCaller completes the answer of an import after its wait.
+// importCaller completes the response of an import after its wait.
 type importCaller struct {
 	ProduceCaller
-	// misplaced are refused, but wait like appends for the log end that they report.
+	// misplaced are the appends that do not begin at the log end. They wait like successful ones until the
+	// log end that they report is committed, and get their OFFSET_OUT_OF_RANGE only afterwards.
 	misplaced []*Append
 }
 
@@ -94,8 +99,8 @@ func (c *importCaller) Answered(p *Produce) {
 	p.Caller.Answered(p)
 }
 
-// placeImport appends the batches of one partition and sets what the answer waits for. It answers any
-// error but OFFSET_OUT_OF_RANGE, which it only returns.
+// placeImport appends the batches of one partition and sets what the response waits for. It returns the
+// error code, and also puts it into the response unless it is OFFSET_OUT_OF_RANGE, which importCaller sets later.
 func (m *Manager) placeImport(a *Append, woken *purgatory.Woken) kafka.ErrorCode {
 	a.Out.LogAppendTime = -1
 	a.Out.LogStartOffset = -1
@@ -113,7 +118,7 @@ func (m *Manager) placeImport(a *Append, woken *purgatory.Woken) kafka.ErrorCode
 		a.awaitHigh = true
 		return code
 	case kafka.ErrPolicyViolation:
-		a.Out.ErrorMessage = &textNotHeld
+		a.Out.ErrorMessage = &textNoRestoreInProgress
 	case kafka.ErrRecordListTooLarge:
 		text := fmt.Sprintf("A batch is larger than the topic's segment.bytes, which is %d.", part.role.Load().settings.log.SegmentBytes)
 		a.Out.ErrorMessage = &text
@@ -164,7 +169,7 @@ func (p *Partition) checkImportLocked(r *role, a *Append) kafka.ErrorCode {
 		return code
 	case p.id.ID != a.TopicID:
 		return kafka.ErrUnknownTopicID // the name has passed to another topic
-	case !r.held():
+	case !r.restoreInProgress():
 		return kafka.ErrPolicyViolation
 	case p.flags.has(belowMinISR):
 		return kafka.ErrNotEnoughReplicas

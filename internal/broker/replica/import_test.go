@@ -16,7 +16,7 @@ import (
 	"barnabas/internal/protocol/record"
 )
 
-const heldTopic = kafka.RestoreInProgressKey + "=true"
+const topicInRestore = kafka.RestoreInProgressKey + "=true"
 
 // importedAt builds a batch from one offset to another with a record of one key at the first.
 func importedAt(first, last kafka.Offset, timestamp kafka.TimestampMs) []byte {
@@ -55,9 +55,9 @@ func releaseRecord() metarec.Message {
 	return &metarec.ConfigRecord{ResourceType: int8(image.TopicResource), ResourceName: "a", Name: kafka.RestoreInProgressKey}
 }
 
-func TestImportAppendsOnlyAtTheEndOfAHeldLog(t *testing.T) {
+func TestImportAppendsOnlyAtTheEndOfALogInRestore(t *testing.T) {
 	n := newNode(t, oneDisk())
-	n.create("a", 1, heldTopic, "internal.segment.bytes=200", "max.message.bytes=10", "compression.type=gzip", "message.timestamp.type=LogAppendTime")
+	n.create("a", 1, topicInRestore, "internal.segment.bytes=200", "max.message.bytes=10", "compression.type=gzip", "message.timestamp.type=LogAppendTime")
 	n.start()
 	defer n.close()
 	expect(t, "the end of an empty log", startImport(n.m).outcome(t), "NONE 0")
@@ -81,9 +81,9 @@ func TestImportAppendsOnlyAtTheEndOfAHeldLog(t *testing.T) {
 	expect(t, "by its own timestamp", n.listOffset("a", 77)+", "+n.listOffset("a", 78), "NONE 5 epoch 0, NONE -1 epoch -1")
 }
 
-func TestHeldTopicServesNoClientAndTakesNoMarker(t *testing.T) {
+func TestTopicInRestoreServesNoClientAndTakesNoMarker(t *testing.T) {
 	n := newNode(t, oneDisk())
-	n.create("a", 1, heldTopic, "cleanup.policy=compact")
+	n.create("a", 1, topicInRestore, "cleanup.policy=compact")
 	n.start()
 	defer n.close()
 	expect(t, "import", startImport(n.m, importedAt(0, 4, 1), importedAt(5, 5, 1)).outcome(t), "NONE 0")
@@ -107,7 +107,7 @@ func TestHeldTopicServesNoClientAndTakesNoMarker(t *testing.T) {
 
 func TestRefusedConsumersDoNotSpin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := leading(t, 1, heldTopic)
+		n := leading(t, 1, topicInRestore)
 		start := time.Now()
 		expect(t, "fetch", n.fetch(fetchOptions{wait: time.Second}, a0(0)).show(), "a-0 NOT_LEADER_OR_FOLLOWER")
 		expect(t, "its wait", time.Since(start), time.Second)
@@ -116,7 +116,7 @@ func TestRefusedConsumersDoNotSpin(t *testing.T) {
 
 func TestEveryEndThatAnImportReportsIsCommitted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := leading(t, 1, heldTopic, "min.insync.replicas=2")
+		n := leading(t, 1, topicInRestore, "min.insync.replicas=2")
 		followers := []*puller{n.puller(2), n.puller(3)}
 		first := startImport(n.m, importedAt(0, 4, 1))
 		repeated := startImport(n.m, importedAt(0, 4, 1))
@@ -142,7 +142,7 @@ func TestEveryEndThatAnImportReportsIsCommitted(t *testing.T) {
 
 func TestRetentionAndCompactionWaitForTheRelease(t *testing.T) {
 	for policy, want := range map[string]string{"delete": "start=4 hw=4", "compact": "start=0 0:2..2 0:3..3 hw=4"} {
-		inRunningCluster(t, 1, []string{heldTopic, oneEach, "cleanup.policy=" + policy, "min.cleanable.dirty.ratio=0"}, func(c *cluster) {
+		inRunningCluster(t, 1, []string{topicInRestore, oneEach, "cleanup.policy=" + policy, "min.cleanable.dirty.ratio=0"}, func(c *cluster) {
 			p := startImport(c.member(1).m, importedAt(0, 0, 1), fillers(1, 2, 1), importedAt(2, 2, 1), importedAt(3, 3, 1))
 			expect(c.t, "import", p.outcome(c.t), "NONE 0")
 			c.run(time.Minute)
@@ -157,7 +157,7 @@ func TestRetentionAndCompactionWaitForTheRelease(t *testing.T) {
 
 func TestOldRecordsOfACompactedTopicShareASegment(t *testing.T) {
 	n := newNode(t, oneDisk())
-	n.create("a", 1, heldTopic, "cleanup.policy=compact", "segment.ms=1000", "max.compaction.lag.ms=1000")
+	n.create("a", 1, topicInRestore, "cleanup.policy=compact", "segment.ms=1000", "max.compaction.lag.ms=1000")
 	n.start()
 	defer n.close()
 	expect(t, "import", startImport(n.m, importedAt(0, 0, 1), importedAt(1, 1, 5000), importedAt(2, 2, 9000)).outcome(t), "NONE 0")
@@ -169,7 +169,7 @@ func TestUploadsWaitForTheRelease(t *testing.T) {
 		u := newUploader(t)
 		n := newNode(t, oneDisk())
 		n.remote = u.remote()
-		n.create("a", 1, heldTopic, tieredTopic)
+		n.create("a", 1, topicInRestore, tieredTopic)
 		n.start()
 		defer n.close()
 		synctest.Wait()
@@ -187,7 +187,7 @@ func TestLogsWithHugeGapsAreReplicatedRecoveredAndSearched(t *testing.T) {
 	inCluster(t, 3, []string{"barnabas.scrub.enable=true", "barnabas.scrub.interval.ms=10000"}, func(c *cluster) {
 		c.start(1)
 		c.start(2)
-		c.create("a", 1, heldTopic, "retention.ms=-1")
+		c.create("a", 1, topicInRestore, "retention.ms=-1")
 		c.change(keepLeader, 1, 2)
 		c.publish()
 		p := startImport(c.member(1).m, fillers(0, first, 99), importedAt(first, first, 100),

@@ -182,17 +182,17 @@ func (p *Partition) followerFetched(checked kafka.LeaderEpoch, q isr.Fetch, e *e
 	}
 	q.LeaderLogStart = r.log.LogStart()
 	p.leader.SetLiveness(p.env.stalls.probations.Load())
-	verdict := p.leader.Fetched(q)
-	switch verdict {
+	outcome := p.leader.Fetched(q)
+	switch outcome {
 	case isr.NotReplica, isr.StaleBroker:
-		return fetchserver.Receipt{Leading: true, Verdict: verdict}
+		return fetchserver.Receipt{Leading: true, Outcome: outcome}
 	case isr.Regressed:
 		// This may be a request that the follower has given up. Its current session has
 		// to correct the offset, even if it is idle.
 		p.reportsDue.Add(1)
 	}
 	p.advanceLocked(r, e)
-	return fetchserver.Receipt{Leading: true, Verdict: verdict, ReportsDue: p.reportsDue.Load(), InSync: p.leader.InSync(q.Replica)}
+	return fetchserver.Receipt{Leading: true, Outcome: outcome, ReportsDue: p.reportsDue.Load(), InSync: p.leader.InSync(q.Replica)}
 }
 
 // leadLocked is the part of advanceLocked that only a leader with followers needs.

@@ -63,7 +63,7 @@ func TestLeaderThatLacksRecordsNeverStopsHandingOver(t *testing.T) {
 		c.publish()
 		c.setRecovery(1, kafka.Recovering) // a second election, before the first comparison has ended
 		c.publish()
-		c.expectProposal(3*uncleanPatience, 2, kafka.Recovering)
+		c.expectProposal(3*uncleanReportTimeout, 2, kafka.Recovering)
 		for range 2 { // the first may have been queued for long
 			c.expectProposal(time.Second, 2, kafka.Recovering)
 		}

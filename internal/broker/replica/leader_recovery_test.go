@@ -125,7 +125,7 @@ func TestUncleanElectionsLimitTheWaitForAReplica(t *testing.T) {
 		c.electEmpty()
 		c.stop(2)
 		c.publish()
-		if p := c.proposalAfter(uncleanPatience - time.Second); p != nil {
+		if p := c.proposalAfter(uncleanReportTimeout - time.Second); p != nil {
 			t.Fatalf("it proposed %+v", p)
 		}
 		c.expectProposal(2*time.Second, 1, kafka.Recovered)

@@ -12,9 +12,12 @@ import (
 	"barnabas/internal/config"
 )
 
-// stallCheck finds the followers that block writes, and the leaders that are cut off; package isr has the rules. It runs every
-// progress.Period while a high watermark waits for followers or a broker is on probation, and visits
-// only the partitions that have waited since its last run.
+// stallCheck finds the followers that block writes, and the partitions whose leader on this broker is cut off from
+// all its followers; package isr has the rules. Without it, a hung follower would block writes with acks=all
+// for replica.lag.time.max.ms. The check is off if an operator has set that value or turned fast failover off.
+//
+// It runs every progress.Period while a high watermark waits for followers or a broker is on probation. It visits
+// only the partitions that have waited since its last run, so idle partitions cost nothing.
 type stallCheck struct {
 	env     *env
 	enabled bool
@@ -36,8 +39,8 @@ func newStallCheck(e *env, c *config.Broker, stop <-chan struct{}) *stallCheck {
 	return &stallCheck{env: e, enabled: enabled, stop: stop, liveness: &isr.Liveness{}, resignations: resignations{env: e}}
 }
 
-// listLocked has the check visit p, which is led here, if its high watermark waits for followers.
-// The caller holds the append lock.
+// listLocked adds p to the partitions that the check visits, if its high watermark waits for followers.
+// This broker must lead p. The caller holds the append lock.
 func (c *stallCheck) listLocked(p *Partition) {
 	if p.flags.has(awaitsFollowers) || !c.enabled || !waitsForFollowers(p.leader) {
 		return
@@ -88,6 +91,7 @@ func (c *stallCheck) Run() {
 	}
 }
 
+// publish makes w current. The leaders see it through c.probations, and only while a broker is on probation.
 func (c *stallCheck) publish(w *isr.Liveness) {
 	c.liveness = w
 	if !w.AnyOnProbation() {
@@ -96,8 +100,9 @@ func (c *stallCheck) publish(w *isr.Liveness) {
 	c.probations.Store(w)
 }
 
-// visit inspects one partition and reports whether it stays listed. It does not wait for an append,
-// whose disk may hang.
+// visit inspects one partition and reports whether it stays listed. If the append lock is taken, it leaves the
+// partition for the next run: an append to a hung disk would otherwise stop the check for all partitions.
+// Every path releases the lock, either directly or through changeLeader.
 func (c *stallCheck) visit(p *Partition) bool {
 	if !p.mu.TryLock() {
 		return true
@@ -121,12 +126,12 @@ func (c *stallCheck) visit(p *Partition) bool {
 		p.mu.Unlock()
 		return true
 	}
-	var news []isr.Stall
+	var firstStalls []isr.Stall
 	for _, s := range stalls {
 		next, first := c.liveness.StartProbation(s)
 		c.publish(next)
 		if first {
-			news = append(news, s)
+			firstStalls = append(firstStalls, s)
 		}
 	}
 	p.changeLeader(func(p *Partition) {
@@ -134,7 +139,7 @@ func (c *stallCheck) visit(p *Partition) bool {
 			p.reportsDue.Add(1)
 		}
 	})
-	for _, s := range news {
+	for _, s := range firstStalls {
 		c.env.log.Warn("a follower blocks writes; it leaves the ISRs that can spare it until it fetches steadily again. If this repeats, check its disk and CPU",
 			"follower", s.Replica, "cause", string(s.Cause), "partition", p.id.TopicPartition().String())
 	}

@@ -90,13 +90,13 @@ func TestDeletionWaitsForEligibleLeaderReplicas(t *testing.T) {
 	})
 }
 
-// heldCheckpoint keeps the checkpoint of log starts from being replaced until release is closed.
-type heldCheckpoint struct {
+// blockedCheckpoint keeps the checkpoint of log starts from being replaced until release is closed.
+type blockedCheckpoint struct {
 	vfs.FS
 	release chan struct{}
 }
 
-func (d heldCheckpoint) Rename(from, to string) error {
+func (d blockedCheckpoint) Rename(from, to string) error {
 	if strings.HasSuffix(to, string(logdir.LogStartOffsets)) {
 		<-d.release
 	}
@@ -106,7 +106,7 @@ func (d heldCheckpoint) Rename(from, to string) error {
 func TestDeletionWaitsUntilFollowersHaveItOnDisk(t *testing.T) {
 	inCluster(t, 2, nil, func(c *cluster) {
 		release := make(chan struct{})
-		c.member(2).wrap = func(disk vfs.FS) vfs.FS { return heldCheckpoint{FS: disk, release: release} }
+		c.member(2).wrap = func(disk vfs.FS) vfs.FS { return blockedCheckpoint{FS: disk, release: release} }
 		c.start(1)
 		c.start(2)
 		c.create("a", 1, "flush.messages=1")

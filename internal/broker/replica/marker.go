@@ -89,7 +89,7 @@ func (p *Partition) appendMarkers(epoch kafka.LeaderEpoch, markers []kafka.Marke
 		p.mu.Unlock()
 		return 0, code
 	}
-	if r.held() {
+	if r.restoreInProgress() {
 		// No transaction has a record here, and a marker would take the offset of a restored one.
 		p.mu.Unlock()
 		for i := range out {

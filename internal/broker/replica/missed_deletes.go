@@ -11,94 +11,99 @@ import (
 	"barnabas/internal/storage/logmanager"
 )
 
-// Compaction removes tombstones and transaction markers after delete.retention.ms. A follower that
-// has a record, and misses the tombstone or marker for it, would bring the record back as a leader.
-// So a follower passes a gap in the leader's offsets only if no such removal can have made the
-// gap, and otherwise copies the log again. The leader removes none while a follower catches up,
+// Compaction removes tombstones and transaction markers after delete.retention.ms. Suppose that a follower
+// has a record, and is offline while the leader appends a tombstone for its key and later removes both. The
+// follower then sees only a gap in the leader's offsets. It would keep the record, and bring it back as a leader.
+//
+// So a follower passes a gap only if no such removal can have made the gap, and otherwise empties its log
+// and copies it again. The leader removes no tombstone or marker while a follower catches up,
 // so that one copy is enough however long it takes (invariant 10).
 
 const (
-	// catchUpHold is how long a leader keeps tombstones and markers after a fetch below its high
+	// catchUpRetention is how long a leader keeps tombstones and markers after a fetch below its high
 	// watermark. A follower that dies while it catches up delays their removal by no more.
-	catchUpHold = time.Hour
-	// catchUpTrust is how long after a request a follower relies on that.
-	catchUpTrust = catchUpHold / 2
+	catchUpRetention = time.Hour
+	// maxCatchUpPause is how long after its last fetch a follower relies on the leader's catchUpRetention.
+	maxCatchUpPause = catchUpRetention / 2
 )
 
 // holdsDeletesLocked implements compaction.Options.HoldsDeletes.
 func holdsDeletesLocked(replica logmanager.Replica) bool {
 	p := replica.(storedReplica).p
-	return p.leader != nil && p.leader.CatchingUpSince(p.env.now().Add(-catchUpHold))
+	return p.leader != nil && p.leader.CatchingUpSince(p.env.now().Add(-catchUpRetention))
 }
 
-// continuity is a follower's evidence that its leader still has every tombstone and marker beyond
+// tombstoneEvidence is a follower's evidence that its leader still has every tombstone and marker beyond
 // the follower's log end. The fetcher's goroutine owns it.
-type continuity struct {
-	// requested is not after the request whose response comes next. The arrival of a response
-	// proves nothing, because it can wait in a socket while the process is frozen.
-	requested time.Time
-	// complete is a time at which the log lacked no committed record, or zero.
-	complete time.Time
-	// held is the last request of a catch-up that has had evidence from its beginning, or zero.
-	held time.Time
-	// dated says that complete has been estimated from the log since the follower fell behind.
-	dated bool
+type tombstoneEvidence struct {
+	// requestedAt is a time at or before the request whose response comes next. The evidence is dated by
+	// requests, not by responses, because a response can wait in a socket while the process is frozen.
+	requestedAt time.Time
+	// completeAt is a time at which the log lacked no committed record, or zero.
+	completeAt time.Time
+	// lastCatchUpFetch is the time of the last fetch of a catch-up that began while the leader had every
+	// tombstone and marker that the follower lacked, or zero. The leader keeps them while the catch-up goes on.
+	lastCatchUpFetch time.Time
+	// estimated says that the follower has tried to estimate completeAt from the log since it fell behind.
+	estimated bool
 }
 
-// holds reports whether gaps are harmless now.
+// isValid reports whether the evidence is recent enough, so that no gap can hide a tombstone or a marker.
 //
 // With a delete.retention.ms of one day, a log that was complete 11 hours ago lacks only newer tombstones,
 // which the leader still has. After 12 hours that no longer counts: the other half of the day allows for
 // differences between the clocks of producers and brokers. A catch-up that began in time may take longer,
-// as long as it never pauses for catchUpTrust. The rule assumes that delete.retention.ms was not raised
+// as long as it never pauses for maxCatchUpPause. The rule assumes that delete.retention.ms was not raised
 // during the absence.
-func (c *continuity) holds(now time.Time, deleteRetentionMs int64) bool {
-	return isWithin(c.complete, now, deleteRetentionMs/2) || isWithin(c.held, now, catchUpTrust.Milliseconds())
+func (e *tombstoneEvidence) isValid(now time.Time, deleteRetentionMs int64) bool {
+	return isWithin(e.completeAt, now, deleteRetentionMs/2) || isWithin(e.lastCatchUpFetch, now, maxCatchUpPause.Milliseconds())
 }
 
-// isWithin reports whether less than ms have passed by both clocks. The monotonic one stops while
-// a machine sleeps, and the wall clock can be set back.
+// isWithin reports whether since is set and less than ms milliseconds before now by both clocks. Neither clock
+// is enough: the monotonic one stops while a machine sleeps, and the wall clock can be set back.
 func isWithin(since, now time.Time, ms int64) bool {
 	return !since.IsZero() && max(now.Sub(since).Milliseconds(), now.UnixMilli()-since.UnixMilli()) < ms
 }
 
 // appendCompacted is Append for a compacted topic.
 func (f *following) appendCompacted(r *role, in fetcher.Fetched) (kafka.Offset, error) {
-	c := &f.continuity
+	e := &f.tombstones
 	now := f.p.env.now()
-	requested := c.requested
-	c.requested = now
+	requested := e.requestedAt
+	e.requestedAt = now
 	snap := r.log.Snapshot()
 	if snap.LogEnd() < in.HighWatermark {
-		if f.isContinuous(snap, now, r.settings.topic.DeleteRetentionMs) {
-			c.held = requested
+		if f.mayPassGaps(snap, now, r.settings.topic.DeleteRetentionMs) {
+			e.lastCatchUpFetch = requested
 		} else if gap, found := firstGap(in, snap.LogEnd()); found {
 			return f.copyAgain(in.LogStart, gap)
 		}
 	}
 	end, err := f.appendAligned(in)
 	if err == nil && end >= in.HighWatermark {
-		*c = continuity{requested: now, complete: requested}
+		*e = tombstoneEvidence{requestedAt: now, completeAt: requested}
 	}
 	return end, err
 }
 
-// isContinuous reports whether a log that is behind may pass gaps.
-func (f *following) isContinuous(snap *commitlog.Snapshot, now time.Time, deleteRetentionMs int64) bool {
-	c := &f.continuity
-	if snap.LogStart() == snap.LogEnd() || c.holds(now, deleteRetentionMs) {
+// mayPassGaps reports whether a log that is behind may pass gaps. An empty log may, because it has no record
+// that a missed tombstone could delete. Without valid evidence, as after a restart, the time of the log's
+// last batch is taken as the time at which the log was complete.
+func (f *following) mayPassGaps(snap *commitlog.Snapshot, now time.Time, deleteRetentionMs int64) bool {
+	e := &f.tombstones
+	if snap.LogStart() == snap.LogEnd() || e.isValid(now, deleteRetentionMs) {
 		return true
 	}
-	if c.dated {
+	if e.estimated {
 		return false
 	}
-	c.dated = true
+	e.estimated = true
 	at, err := lastWritten(snap)
 	if err != nil {
 		return false // copying again is safe without this evidence
 	}
-	c.complete = time.UnixMilli(at)
-	return c.holds(now, deleteRetentionMs)
+	e.completeAt = time.UnixMilli(at)
+	return e.isValid(now, deleteRetentionMs)
 }
 
 // lastWritten estimates when the leader wrote the last batch of a log that is not empty. The
@@ -136,8 +141,10 @@ func firstGap(in fetcher.Fetched, next kafka.Offset) (gap kafka.Offset, found bo
 	}
 }
 
-// copyAgain empties the log, unless the controller may count on it. The old segments are kept as
-// files of truncated records. A crash in between leaves a prefix of the log, which meets a gap again.
+// copyAgain empties the log, so that the follower fetches from the leader's log start. It refuses while the
+// replica may be in the ISR or the ELR, because the controller could then elect the emptied replica. The old
+// segments are kept as files of truncated records. A crash during the removal leaves a prefix of the log,
+// with which the follower meets a gap again.
 func (f *following) copyAgain(leaderStart, gap kafka.Offset) (kafka.Offset, error) {
 	p := f.p
 	if p.standing() != fetcher.OutOfSync {

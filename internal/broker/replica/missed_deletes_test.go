@@ -217,7 +217,7 @@ func TestFollowerThatDiesWhileItCopiesKeepsNoTombstoneForEver(t *testing.T) {
 		c.beginSlowCopy()
 		c.stop(2)
 		c.setTamper(nil)
-		time.Sleep(catchUpHold)
+		time.Sleep(catchUpRetention)
 		c.churn(30 * time.Second)
 		c.expectKeys(1, "x")
 		c.rejoin()

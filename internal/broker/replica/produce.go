@@ -181,8 +181,8 @@ func (m *Manager) admit(p *Produce, a *Append, rules *record.ValidateOptions, no
 	if code := r.forClient(kafka.NoLeaderEpoch); code != kafka.ErrNone {
 		return a.refuse(code)
 	}
-	if r.held() {
-		a.Out.ErrorMessage = r.heldText()
+	if r.restoreInProgress() {
+		a.Out.ErrorMessage = r.restoreInProgressText()
 		return a.refuse(kafka.ErrNotLeaderOrFollower)
 	}
 	a.partition, a.epoch = part, r.leaderEpoch

@@ -32,8 +32,8 @@ type offsetFinder interface {
 }
 
 // OpenReader returns a reader of a partition that this node leads. wake is called after Await and
-// at the end of a download, on any goroutine and possibly after Close. The error of a held topic is
-// OFFSET_NOT_AVAILABLE.
+// at the end of a download, on any goroutine and possibly after Close. The error of a topic that is being
+// restored is OFFSET_NOT_AVAILABLE.
 func (m *Manager) OpenReader(topicID kafka.UUID, partition int32, wake func()) (*Reader, kafka.ErrorCode) {
 	topic := m.image.Load().Topics.ByID(topicID)
 	if topic == nil {
@@ -50,7 +50,7 @@ func (m *Manager) OpenReader(topicID kafka.UUID, partition int32, wake func()) (
 	if code := role.forClient(kafka.NoLeaderEpoch); code != kafka.ErrNone {
 		return nil, code
 	}
-	if role.held() {
+	if role.restoreInProgress() {
 		return nil, kafka.ErrOffsetNotAvailable
 	}
 	r := &Reader{offsets: m, p: p, epoch: role.leaderEpoch, wake: wake}

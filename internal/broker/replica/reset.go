@@ -35,7 +35,7 @@ import (
 // restart, so each replica also stores the epoch in its entry for the last committed batch. If that entry is lost
 // too, such a log keeps its end only if the topic is released and the replica can be elected.
 //
-// Partitions that are added to a held topic begin in the leader epoch of partition 0.
+// Partitions that are added to a topic during its restore begin in the leader epoch of partition 0.
 
 // resetRetry is the pause after a reset has found the disk full.
 const resetRetry = time.Second
@@ -76,7 +76,7 @@ func (p *Partition) predatesResetLocked(r *role) bool {
 	}
 	// Nothing shows the age of a log without epochs whose directory has lost its entry, or was written by
 	// Apache Kafka. A reset ends only when every electable replica is empty, and the release comes after that.
-	return hasEpochs || r.held() || !p.mayBeElected()
+	return hasEpochs || r.restoreInProgress() || !p.mayBeElected()
 }
 
 // mayBeElected reports whether a clean election can choose this replica.

@@ -30,7 +30,7 @@ func resetRecords(img *image.Image) []metarec.Message {
 }
 
 func inFollowedCluster(t *testing.T, n int, test func(*cluster)) {
-	inRunningCluster(t, n, []string{heldTopic, followedTopic, oneEach, "retention.ms=-1"}, test)
+	inRunningCluster(t, n, []string{topicInRestore, followedTopic, oneEach, "retention.ms=-1"}, test)
 }
 
 func (c *cluster) reset() {
@@ -197,7 +197,7 @@ func TestEndOfALogWithoutRecordsSurvivesAnEarlierReset(t *testing.T) {
 
 func TestMovedReplicaRemembersItsReset(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := moveNode(t, vfs.NewMem(nil), 0, heldTopic, followedTopic)
+		n := moveNode(t, vfs.NewMem(nil), 0, topicInRestore, followedTopic)
 		n.replay(resetRecords(n.img)...)
 		synctest.Wait()
 		expect(t, "import", startImport(n.m, importedAt(0, 4, 1)).outcome(t), "NONE 0")

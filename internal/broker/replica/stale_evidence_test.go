@@ -26,9 +26,9 @@ func TestComparisonOfAnEarlierLeaderEpochProposesNothing(t *testing.T) {
 			r.Isr = []kafka.BrokerID{self}
 			r.LeaderRecoveryState = kafka.Recovering
 		})
-		expect(t, "a proposal in the earlier epoch", c.judge(n.img, time.Now()).propose, false)
+		expect(t, "a proposal in the earlier epoch", c.planAsLeader(n.img, time.Now()).propose, false)
 		c.LeaderEpoch++
-		expect(t, "a proposal in the current epoch", c.judge(n.img, time.Now()).propose, true)
+		expect(t, "a proposal in the current epoch", c.planAsLeader(n.img, time.Now()).propose, true)
 	})
 }
 

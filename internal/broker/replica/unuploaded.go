@@ -30,7 +30,7 @@ func (m *Manager) Unuploaded(last map[kafka.TopicIDPartition]Unuploaded) map[kaf
 
 func (p *Partition) unuploaded(last Unuploaded) (u Unuploaded, ok bool) {
 	r := p.role.Load()
-	if r.code != kafka.ErrNone || r.held() || !p.isTiered() {
+	if r.code != kafka.ErrNone || r.restoreInProgress() || !p.isTiered() {
 		return u, false
 	}
 	snap := r.log.Snapshot()

@@ -26,15 +26,15 @@ var expiryFaults = []fault{
 	{
 		name:    "late_response_counts_as_evidence",
 		file:    "internal/broker/replica/missed_deletes.go",
-		is:      "requested := c.requested",
-		becomes: "requested := c.requested\nif PLANTED { requested = now }",
+		is:      "requested := e.requestedAt",
+		becomes: "requested := e.requestedAt\nif PLANTED { requested = now }",
 		test:    "TestLateResponseIsNoEvidence",
 	},
 	{
 		name:    "short_absence_copies_again",
 		file:    "internal/broker/replica/missed_deletes.go",
-		is:      "if c.dated {",
-		becomes: "if c.dated || PLANTED {",
+		is:      "if e.estimated {",
+		becomes: "if e.estimated || PLANTED {",
 		test:    "TestShortAbsenceCopiesNothingAgain",
 	},
 	{

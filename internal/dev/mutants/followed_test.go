@@ -20,8 +20,8 @@ var followedFaults = []fault{
 	{
 		name:    "old_end_outlives_a_reset",
 		file:    "internal/broker/replica/reset.go",
-		is:      "return hasEpochs || r.held() || !p.mayBeElected()",
-		becomes: "return hasEpochs || (!PLANTED && (r.held() || !p.mayBeElected()))",
+		is:      "return hasEpochs || r.restoreInProgress() || !p.mayBeElected()",
+		becomes: "return hasEpochs || (!PLANTED && (r.restoreInProgress() || !p.mayBeElected()))",
 		test:    "TestReplicaThatMissedAResetIsEmptiedWhenItReturns",
 	},
 	{

@@ -4,9 +4,9 @@ const (
 	importerDir = "internal/backup/importer"
 	importFile  = "internal/broker/replica/import.go"
 
-	importAtTheEnd   = "TestImportAppendsOnlyAtTheEndOfAHeldLog"
+	importAtTheEnd   = "TestImportAppendsOnlyAtTheEndOfALogInRestore"
 	importCommitted  = "TestEveryEndThatAnImportReportsIsCommitted"
-	importHeldTopic  = "TestHeldTopicServesNoClientAndTakesNoMarker"
+	importNoClients  = "TestTopicInRestoreServesNoClientAndTakesNoMarker"
 	importWithFaults = "TestEveryRecordArrivesOnceThroughFaultsAndRestarts"
 )
 
@@ -30,8 +30,8 @@ var importFaults = []fault{
 	{
 		name:    "import_into_a_released_topic",
 		file:    importFile,
-		is:      "case !r.held():",
-		becomes: "case !r.held() && !PLANTED:",
+		is:      "case !r.restoreInProgress():",
+		becomes: "case !r.restoreInProgress() && !PLANTED:",
 		test:    importAtTheEnd,
 	},
 	{
@@ -59,23 +59,23 @@ var importFaults = []fault{
 	{
 		name:    "held_topic_takes_a_producer",
 		file:    "internal/broker/replica/produce.go",
-		is:      "if r.held() {",
-		becomes: "if r.held() && !PLANTED {",
-		test:    importHeldTopic,
+		is:      "if r.restoreInProgress() {",
+		becomes: "if r.restoreInProgress() && !PLANTED {",
+		test:    importNoClients,
 	},
 	{
 		name:    "held_topic_takes_a_marker",
 		file:    "internal/broker/replica/marker.go",
-		is:      "if r.held() {",
-		becomes: "if r.held() && !PLANTED {",
-		test:    importHeldTopic,
+		is:      "if r.restoreInProgress() {",
+		becomes: "if r.restoreInProgress() && !PLANTED {",
+		test:    importNoClients,
 	},
 	{
 		name:    "held_topic_reports_an_end",
 		file:    "internal/broker/replica/offsets.go",
-		is:      "if r.held() && !q.whole {",
-		becomes: "if r.held() && !q.whole && !PLANTED {",
-		test:    importHeldTopic,
+		is:      "if r.restoreInProgress() && !q.whole {",
+		becomes: "if r.restoreInProgress() && !q.whole && !PLANTED {",
+		test:    importNoClients,
 	},
 	{
 		name:    "search_ends_at_a_filler",

@@ -190,15 +190,15 @@ var storageFaults = []fault{
 	{
 		name:    "later_epoch_wins_without_evidence",
 		file:    "internal/broker/replica/logcompare/decide.go",
-		is:      "(l.Latest && !r.Later)",
-		becomes: "((l.Latest || PLANTED) && !r.Later)",
+		is:      "case l.NoLaterLeader:",
+		becomes: "case l.NoLaterLeader || PLANTED:",
 		test:    "TestNoLogThatMayBeCommittedIsGivenUp",
 	},
 	{
 		name:    "high_watermark_at_the_divergence_counts_as_beyond_it",
 		file:    "internal/broker/replica/logcompare/decide.go",
-		is:      "theirs := r.HighWatermark > r.Common",
-		becomes: "theirs := r.HighWatermark > r.Common || (PLANTED && r.HighWatermark == r.Common)",
+		is:      "otherCommitted := r.HighWatermark > r.CommonEnd",
+		becomes: "otherCommitted := r.HighWatermark > r.CommonEnd || (PLANTED && r.HighWatermark == r.CommonEnd)",
 		test:    "TestWhichReplicaServes",
 	},
 	{
@@ -211,8 +211,8 @@ var storageFaults = []fault{
 	{
 		name:    "follower_of_another_history_fetches",
 		file:    "internal/broker/replica/follower_comparison.go",
-		is:      "p.uncompared = report.Foreign",
-		becomes: "p.uncompared = report.Foreign && !PLANTED",
+		is:      "p.uncompared = contradicts",
+		becomes: "p.uncompared = contradicts && !PLANTED",
 		test:    "TestFollowerOfAnotherHistoryStaysOutOfTheISR",
 	},
 	{

@@ -48,7 +48,7 @@ func (b *Broker) fetch(c *call) {
 	f.b, f.call = b, *c
 	f.Request, f.Caller = req, f
 	f.ClusterID, f.Listener = b.ClusterID, c.conn.Listener()
-	f.comparing = logcompare.IsFetch(req) && c.allowsCluster(kmsg.ACLOperationClusterAction)
+	f.comparing = logcompare.IsEpochEndFetch(req) && c.allowsCluster(kmsg.ACLOperationClusterAction)
 	f.MayCompare = fetchserver.FetchingReplica(req) == replica.ComparingReplica && c.allowsCluster(kmsg.ACLOperationClusterAction)
 	if f.follower = follower; follower {
 		c.Request.Conn().Prioritize() // clients' requests that wait for it may hold all request memory

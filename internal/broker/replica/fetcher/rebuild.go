@@ -14,9 +14,9 @@ import (
 // the leader confirm that the segment's end is in its log. Only the last step changes the log.
 // After an error the partition backs off, fetches, and begins a new rebuild if it still needs one.
 
-// lastTieredPatience is how long an empty replica tries to start after the last uploaded offset.
+// lastTieredTimeout is how long an empty replica tries to start after the last uploaded offset.
 // Then it copies the leader's local log, so that a failing store does not keep it out of the ISR.
-const lastTieredPatience = 30 * time.Second
+const lastTieredTimeout = 30 * time.Second
 
 var errNotTiered = errors.New("the topic has no tiered storage on this broker")
 
@@ -113,7 +113,7 @@ func (f *Fetcher) skipsUploaded(now time.Time, p *partition) bool {
 	}
 	r := f.rebuildOf(p)
 	if r.skipUntil.IsZero() {
-		r.skipUntil = now.Add(lastTieredPatience)
+		r.skipUntil = now.Add(lastTieredTimeout)
 	}
 	return now.Before(r.skipUntil)
 }

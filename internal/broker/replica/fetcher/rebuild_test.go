@@ -317,7 +317,7 @@ func TestAnEmptyReplicaDoesNotMakeProducersWaitForTheStore(t *testing.T) {
 	fx.uploaded = 4
 	fx.storeErr = errors.New("access denied")
 	l := fx.followTiered(0, "", lastTiered)
-	fx.run(lastTieredPatience - time.Second)
+	fx.run(lastTieredTimeout - time.Second)
 	fx.expectLog(&l.memLog, "0:")
 	fx.run(3 * time.Second)
 	fx.expectLog(&l.memLog, "0:000000")

@@ -10,7 +10,7 @@ import (
 //
 // Such a fetch needs Fetch.MayCompare. It has no session, never waits and has no effect on the ISR.
 // Below the local log start it gets OFFSET_MOVED_TO_TIERED_STORAGE.
-const ComparingReplica kafka.BrokerID = logcompare.BatchReplica
+const ComparingReplica kafka.BrokerID = logcompare.BatchFetchReplicaID
 
 // noSessionEpoch is the session epoch of a request that wants no session.
 const noSessionEpoch = -1

@@ -157,9 +157,9 @@ func (srv *Server) reportFollower(f *Fetch, e *readEntry, r Role, woken *purgato
 	code := kafka.ErrNotLeaderOrFollower
 	switch {
 	case !receipt.Leading:
-	case receipt.Verdict == isr.StaleBroker:
+	case receipt.Outcome == isr.StaleBroker:
 		srv.logRefusal(slog.LevelWarn, refusal{replica: f.replica, reason: staleBroker}, code, "its_epoch", f.replicaEpoch)
-	case receipt.Verdict == isr.NotReplica:
+	case receipt.Outcome == isr.NotReplica:
 		// A replica that a reassignment has just added retries after this error.
 		if e.slot.CurrentLeaderEpoch != kafka.NoLeaderEpoch {
 			code = kafka.ErrUnknownLeaderEpoch

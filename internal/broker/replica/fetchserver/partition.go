@@ -68,8 +68,8 @@ type Role struct {
 	Gone kafka.ErrorCode
 	// Restoring says that the leader of a blank tiered log does not know yet what remote storage has.
 	Restoring bool
-	// Held says that a restore holds the topic. It serves replicas and their comparisons, but no consumer.
-	Held bool
+	// RestoreInProgress says that the topic is being restored. It serves replicas and their comparisons, but no consumer.
+	RestoreInProgress bool
 	// Throttled is set, for Replication only, if leader.replication.throttled.replicas names the replica.
 	Throttled bool
 }
@@ -86,7 +86,7 @@ type Position struct {
 // Receipt is what a leader has made of a Position. The zero value says that the leadership is over.
 type Receipt struct {
 	Leading bool
-	Verdict isr.FetchResult
+	Outcome isr.FetchResult
 	// ReportsDue and InSync are set if the position is Counted.
 	ReportsDue uint32
 	InSync     bool
@@ -94,5 +94,5 @@ type Receipt struct {
 
 // Counted reports whether the leader has accepted the position.
 func (r Receipt) Counted() bool {
-	return r.Leading && r.Verdict != isr.NotReplica && r.Verdict != isr.StaleBroker
+	return r.Leading && r.Outcome != isr.NotReplica && r.Outcome != isr.StaleBroker
 }

@@ -148,8 +148,8 @@ func TestWhichLogsConflict(t *testing.T) {
 // It would hand over to the longer log, which would hand back to this one.
 func TestEmptiedReplicaIsNoSuccessorBesideALongerLog(t *testing.T) {
 	s := own("011", 3).subject(9)
-	emptied := Report{Replica: 1, Start: 5, End: 5, HighWatermark: 5, Common: 3}
-	deposed := Report{Replica: 2, End: 9, HighWatermark: 1, Common: 1}
+	emptied := Report{Replica: 1, Start: 5, End: 5, HighWatermark: 5, CommonEnd: 3}
+	deposed := Report{Replica: 2, End: 9, HighWatermark: 1, CommonEnd: 1}
 	if d := s.Log.Decide([]Report{emptied}); !d.HandOver || d.Successor.Replica != 1 {
 		t.Errorf("alone: %+v", d)
 	}
@@ -161,9 +161,9 @@ func TestEmptiedReplicaIsNoSuccessorBesideALongerLog(t *testing.T) {
 // The leader ends at 100, replica 1 is empty at 150, and replica 2 has an earlier epoch than the leader's.
 func TestEmptiedReplicaSucceedsUnlessAnotherLogEndsAfterIt(t *testing.T) {
 	leader := own(strings.Repeat("0", 50)+strings.Repeat("1", 50), 100).subject(9).Log
-	emptied := Report{Replica: 1, Start: 150, End: 150, HighWatermark: 150, Common: 100}
+	emptied := Report{Replica: 1, Start: 150, End: 150, HighWatermark: 150, CommonEnd: 100}
 	for end, want := range map[kafka.Offset]bool{150: true, 151: false, 200: false} {
-		d := leader.Decide([]Report{emptied, {Replica: 2, End: end, HighWatermark: 50, Common: 50, Shared: true}})
+		d := leader.Decide([]Report{emptied, {Replica: 2, End: end, HighWatermark: 50, CommonEnd: 50, LastCommonBatch: BatchEqual}})
 		if d.HandOver != want || (want && d.Successor != emptied) || d.Conflict != "" {
 			t.Errorf("beside a log that ends at %d: %+v", end, d)
 		}
@@ -190,7 +190,7 @@ func TestSuccessorHasTheHighestWatermarkAndThenTheLongestLog(t *testing.T) {
 }
 
 func TestCommittedRecordsAreGivenUpOnlyForCommittedOnesOfALaterEpoch(t *testing.T) {
-	other := Report{End: 4, HighWatermark: 4, Common: 2, Shared: true}
+	other := Report{End: 4, HighWatermark: 4, CommonEnd: 2, LastCommonBatch: BatchEqual}
 	for highWatermark, conflict := range map[kafka.Offset]bool{3: false, 2: true} {
 		// The leader's records are those of the last epoch with a leader, which must not count here.
 		if d := own("0022", highWatermark).subject(2).Log.Decide([]Report{other}); (d.Conflict != "") != conflict || d.HandOver {

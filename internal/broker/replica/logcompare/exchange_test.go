@@ -24,7 +24,11 @@ func TestExchangeFindsWhereLogsDiverge(t *testing.T) {
 			common--
 		}
 		r := reportOf(t, a.subject(9), 1, b)
-		if r.Common != common || r.Shared != (common > 0) || r.Foreign || (b.end() > 0 && r.HighWatermark != b.highWatermark) {
+		match := BatchUnknown
+		if common > 0 {
+			match = BatchEqual
+		}
+		if r.CommonEnd != common || r.LastCommonBatch != match || (b.end() > 0 && r.HighWatermark != b.highWatermark) {
 			t.Fatalf("%v and %v: %+v, want %d in common", a, b, r, common)
 		}
 	})
@@ -32,11 +36,11 @@ func TestExchangeFindsWhereLogsDiverge(t *testing.T) {
 
 func TestWhatAnExchangeFetches(t *testing.T) {
 	for _, c := range []struct {
-		name         string
-		local, other replica
-		missing      Missing
-		claimedEpoch int32 // if not zero, every response names this epoch
-		want         []string
+		name          string
+		local, other  replica
+		missing       Missing
+		responseEpoch int32 // if not zero, every response names this epoch
+		want          []string
 	}{
 		{name: "one shared batch", local: own("0", 0), other: own("0", 0), want: []string{"epoch 0", "batch 0"}},
 		{name: "a divergence at the other's log start", local: own("0022", 0), other: own("0013", 2).from(2), want: []string{"epoch 2"}},
@@ -47,7 +51,7 @@ func TestWhatAnExchangeFetches(t *testing.T) {
 		{name: "no epoch is before the first", local: own("0", 0), other: own("00", 2).from(2), want: []string{"epoch 0"}},
 		{name: "a missing first batch", local: own("", 0), other: own("1", 1), missing: Missing{End: 1, Epoch: 1}, want: []string{"epoch 0", "epoch 1"}},
 		{name: "the same after the high watermark", local: own("1", 0), other: own("0", 1), missing: Missing{End: 1, Epoch: 1}, want: []string{"epoch 1", "epoch 0", "epoch 1"}},
-		{name: "a later epoch than was asked for", local: own("01", 0), other: own("01", 0), claimedEpoch: 2, want: []string{"epoch 1", "batch 1"}},
+		{name: "a later epoch than was asked for", local: own("01", 0), other: own("01", 0), responseEpoch: 2, want: []string{"epoch 1", "batch 1"}},
 	} {
 		s := c.local.subject(9)
 		s.Log.Missing = c.missing
@@ -57,7 +61,7 @@ func TestWhatAnExchangeFetches(t *testing.T) {
 			if !ok {
 				return
 			}
-			if p := f.Topics[0].Partitions[0]; IsFetch(f) {
+			if p := f.Topics[0].Partitions[0]; IsEpochEndFetch(f) {
 				got = append(got, fmt.Sprint("epoch ", p.LastFetchedEpoch))
 			} else {
 				got = append(got, fmt.Sprint("batch ", p.FetchOffset))
@@ -65,8 +69,8 @@ func TestWhatAnExchangeFetches(t *testing.T) {
 			if len(got) > 10 {
 				t.Fatalf("%s: the exchange does not end: %v", c.name, got)
 			}
-			if c.claimedEpoch != 0 {
-				response.(*kmsg.FetchResponse).Topics[0].Partitions[0].DivergingEpoch.Epoch = c.claimedEpoch
+			if c.responseEpoch != 0 {
+				response.(*kmsg.FetchResponse).Topics[0].Partitions[0].DivergingEpoch.Epoch = c.responseEpoch
 			}
 		}, s)
 		if !slices.Equal(got, c.want) {
@@ -77,7 +81,7 @@ func TestWhatAnExchangeFetches(t *testing.T) {
 
 func TestOnlyARecordOfALaterEpochMakesALogLater(t *testing.T) {
 	for epochs, want := range map[string]bool{"01": false, "011": false, "012": true} {
-		if got := reportOf(t, own("01", 0).subject(9), 1, own(epochs, 0)).Later; got != want {
+		if got := reportOf(t, own("01", 0).subject(9), 1, own(epochs, 0)).HasLaterEpoch; got != want {
 			t.Errorf("%s is later than 01: %v", epochs, got)
 		}
 	}
@@ -110,13 +114,13 @@ func TestIncompleteResponseIsNoReport(t *testing.T) {
 		spoil func(kmsg.Request, kmsg.Response)
 		want  error
 	}{
-		"no offset":        {onList(func(l *listed) { l.Partition = 1 }), errMissing},
-		"no epoch":         {onFetch(toolReplica, func(f *fetched) { f.Partition = 1 }), errMissing},
-		"an empty fetch":   {onFetch(toolReplica, func(f *fetched) { f.DivergingEpoch.Epoch = -1 }), errMissing},
-		"a negative end":   {onList(func(l *listed) { l.Offset = -1 }), errMissing},
-		"no epoch end":     {onFetch(toolReplica, func(f *fetched) { f.DivergingEpoch.EndOffset = -1 }), errMissing},
+		"no offset":        {onList(func(l *listed) { l.Partition = 1 }), errIncompleteResponse},
+		"no epoch":         {onFetch(debuggingReplicaID, func(f *fetched) { f.Partition = 1 }), errIncompleteResponse},
+		"an empty fetch":   {onFetch(debuggingReplicaID, func(f *fetched) { f.DivergingEpoch.Epoch = -1 }), errIncompleteResponse},
+		"a negative end":   {onList(func(l *listed) { l.Offset = -1 }), errIncompleteResponse},
+		"no epoch end":     {onFetch(debuggingReplicaID, func(f *fetched) { f.DivergingEpoch.EndOffset = -1 }), errIncompleteResponse},
 		"a failed disk":    {onList(func(l *listed) { l.ErrorCode = 56 }), kafka.ErrKafkaStorageError},
-		"a denied request": {onFetch(toolReplica, func(f *fetched) { f.ErrorCode = 29 }), kafka.ErrTopicAuthorizationFailed},
+		"a denied request": {onFetch(debuggingReplicaID, func(f *fetched) { f.ErrorCode = 29 }), kafka.ErrTopicAuthorizationFailed},
 	} {
 		if got := exchange(1, own("00", 0), c.spoil, own("0", 0).subject(9))[0].Err; !errors.Is(got, c.want) {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
@@ -126,19 +130,19 @@ func TestIncompleteResponseIsNoReport(t *testing.T) {
 
 func TestOnlyAnIntactBatchIsEvidence(t *testing.T) {
 	for name, c := range map[string]struct {
-		other  replica
-		spoil  func(*fetched)
-		shared bool
+		other replica
+		spoil func(*fetched)
+		want  BatchMatch
 	}{
-		"an error":         {foreign("00", 0), func(f *fetched) { f.ErrorCode = 56 }, false},
-		"no records":       {foreign("00", 0), func(f *fetched) { f.RecordBatches = nil }, false},
-		"a part of it":     {foreign("00", 0), func(f *fetched) { f.RecordBatches = f.RecordBatches[:record.HeaderSize] }, false},
-		"a damaged record": {foreign("00", 0), func(f *fetched) { f.RecordBatches[record.HeaderSize] ^= 1 }, false},
-		"a later batch":    {foreign("00", 0), func(f *fetched) { record.Batch(f.RecordBatches).SetBaseOffset(5) }, false},
-		"a damaged epoch":  {own("00", 0), func(f *fetched) { record.Batch(f.RecordBatches).SetLeaderEpoch(4) }, true},
+		"an error":         {foreign("00", 0), func(f *fetched) { f.ErrorCode = 56 }, BatchUnknown},
+		"no records":       {foreign("00", 0), func(f *fetched) { f.RecordBatches = nil }, BatchUnknown},
+		"a part of it":     {foreign("00", 0), func(f *fetched) { f.RecordBatches = f.RecordBatches[:record.HeaderSize] }, BatchUnknown},
+		"a damaged record": {foreign("00", 0), func(f *fetched) { f.RecordBatches[record.HeaderSize] ^= 1 }, BatchUnknown},
+		"a later batch":    {foreign("00", 0), func(f *fetched) { record.Batch(f.RecordBatches).SetBaseOffset(5) }, BatchUnknown},
+		"a damaged epoch":  {own("00", 0), func(f *fetched) { record.Batch(f.RecordBatches).SetLeaderEpoch(4) }, BatchEqual},
 	} {
-		result := exchange(1, c.other, onFetch(BatchReplica, c.spoil), own("00", 0).subject(9))[0]
-		if result.Err != nil || result.Report.Foreign || result.Report.Shared != c.shared {
+		result := exchange(1, c.other, onFetch(BatchFetchReplicaID, c.spoil), own("00", 0).subject(9))[0]
+		if result.Err != nil || result.Report.LastCommonBatch != c.want {
 			t.Errorf("%s: %+v", name, result)
 		}
 	}
@@ -152,7 +156,7 @@ func TestBatchesThatDoNotFitAreFetchedAgain(t *testing.T) {
 		subjects[i].Partition.Partition = int32(i)
 	}
 	for i, result := range exchange(1, foreign("00", 2), nil, subjects...) {
-		if !result.Report.Foreign {
+		if result.Report.LastCommonBatch != BatchDifferent {
 			t.Errorf("partition %d: %+v", i, result)
 		}
 	}
@@ -194,12 +198,12 @@ func TestEveryRequestNamesTheLeaderEpoch(t *testing.T) {
 }
 
 func TestOnlyAFetchWithoutRecordsCountsAsAQuery(t *testing.T) {
-	req := fetchEpochEnds([]*progress{{Subject: own("0", 0).subject(9)}})
-	if !IsFetch(req) {
+	req := fetchEpochEnds([]*subjectState{{Subject: own("0", 0).subject(9)}})
+	if !IsEpochEndFetch(req) {
 		t.Error("the exchange's own request is not recognized")
 	}
 	req.Topics[0].Partitions[0].FetchOffset = 0
-	if IsFetch(req) {
+	if IsEpochEndFetch(req) {
 		t.Error("a request for records counts as a query")
 	}
 }
@@ -227,7 +231,7 @@ func FuzzExchangeEnds(f *testing.F) {
 
 func TestLeaderThatMayBeRecoveringIsComparedOnceItServes(t *testing.T) {
 	s := own("00", 2).subject(0)
-	s.MustServe = true
+	s.AwaitServing = true
 	leader := own("001", 3)
 	refuse := func(_ kmsg.Request, response kmsg.Response) {
 		if r, ok := response.(*kmsg.OffsetForLeaderEpochResponse); ok {
@@ -237,7 +241,7 @@ func TestLeaderThatMayBeRecoveringIsComparedOnceItServes(t *testing.T) {
 	if result := exchange(2, leader, refuse, s)[0]; !errors.Is(result.Err, kafka.ErrNotLeaderOrFollower) {
 		t.Errorf("a recovering leader gives %+v", result)
 	}
-	if report := reportOf(t, s, 2, leader); !report.Shared || report.Common != 2 {
+	if report := reportOf(t, s, 2, leader); report.LastCommonBatch != BatchEqual || report.CommonEnd != 2 {
 		t.Errorf("a serving leader gives %+v", report)
 	}
 }

@@ -69,8 +69,8 @@ func (r replica) batch(o kafka.Offset) record.Batch {
 
 // subject returns the replica as one that compares. No leader has served after the epoch lastServed.
 func (r replica) subject(lastServed kafka.LeaderEpoch) Subject {
-	log := Log{Epoch: r.epochAt(r.end() - 1), Start: r.start, End: r.end(), HighWatermark: r.highWatermark, EpochAt: r.epochAt}
-	log.Latest = log.Epoch == lastServed
+	log := Log{LastEpoch: r.epochAt(r.end() - 1), Start: r.start, End: r.end(), HighWatermark: r.highWatermark, EpochAt: r.epochAt}
+	log.NoLaterLeader = log.LastEpoch == lastServed
 	log.EpochEnd = func(epoch kafka.LeaderEpoch) kafka.Offset {
 		_, end := r.endOf(epoch)
 		return end
@@ -127,7 +127,7 @@ func exchange(id int, other replica, tamper func(kmsg.Request, kmsg.Response), s
 		if tamper != nil {
 			tamper(request, response)
 		}
-		x.Take(response)
+		x.HandleResponse(response)
 	}
 	return x.Results()
 }

@@ -10,11 +10,11 @@ import (
 )
 
 const (
-	// toolReplica is the replica id with which followers serve a request.
-	toolReplica = -2
-	// BatchReplica is the replica id with which followers also serve records above their high watermark.
-	// Apache Kafka has it for future replicas.
-	BatchReplica = -3
+	// debuggingReplicaID is Kafka's replica id for tools. With it, followers serve a request too.
+	debuggingReplicaID = -2
+	// BatchFetchReplicaID is the replica id in the Fetch of the last common batch. With it, followers also
+	// serve records above their high watermark. Apache Kafka has it for future replicas.
+	BatchFetchReplicaID = -3
 	// BeyondEnd is a fetch offset that no log reaches.
 	BeyondEnd = math.MaxInt64
 	// maxBatchBytes limits the records of one response, except for its first batch.
@@ -25,14 +25,19 @@ const (
 	epochEndVersion    = 4
 )
 
-var errMissing = errors.New("the response lacks the partition")
+// errIncompleteResponse says that a response lacks the partition, or has it without an error code but with a
+// negative offset or epoch.
+var errIncompleteResponse = errors.New("the response lacks the partition")
 
-// IsListOffsets reports whether a request may be that of an Exchange.
-func IsListOffsets(req *kmsg.ListOffsetsRequest) bool { return req.ReplicaID == toolReplica }
+// IsListOffsets reports whether a request may be that of an Exchange for log end offsets. It checks only the
+// replica id, so it is true of a tool's request with that id too.
+func IsListOffsets(req *kmsg.ListOffsetsRequest) bool { return req.ReplicaID == debuggingReplicaID }
 
-// IsFetch reports whether a request is that of an Exchange for the ends of epochs. It cannot return records.
-func IsFetch(req *kmsg.FetchRequest) bool {
-	if req.ReplicaID != toolReplica || req.SessionEpoch != -1 {
+// IsEpochEndFetch reports whether a request is that of an Exchange for the ends of epochs. Such a request
+// cannot return records, so a broker serves it to another broker that lacks READ on the topic. The result is
+// false for the Fetch of the last common batch, which does return records.
+func IsEpochEndFetch(req *kmsg.FetchRequest) bool {
+	if req.ReplicaID != debuggingReplicaID || req.SessionEpoch != -1 {
 		return false
 	}
 	for _, t := range req.Topics {
@@ -45,11 +50,11 @@ func IsFetch(req *kmsg.FetchRequest) bool {
 	return true
 }
 
-// askLeader returns a request that only a serving leader responds to without an error.
-func askLeader(asked []*progress) *kmsg.OffsetForLeaderEpochRequest {
+// checkServing returns a request that only a serving leader responds to without an error.
+func checkServing(subjects []*subjectState) *kmsg.OffsetForLeaderEpochRequest {
 	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
 	req.Version = epochEndVersion
-	for _, s := range asked {
+	for _, s := range subjects {
 		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != s.Partition.Topic {
 			req.Topics = append(req.Topics, kmsg.OffsetForLeaderEpochRequestTopic{Topic: s.Partition.Topic})
 		}
@@ -71,11 +76,11 @@ func leaderErrors(response *kmsg.OffsetForLeaderEpochResponse) map[kafka.TopicPa
 	return codes
 }
 
-func listEnds(asked []*progress) *kmsg.ListOffsetsRequest {
+func listEnds(subjects []*subjectState) *kmsg.ListOffsetsRequest {
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.Version = listOffsetsVersion
-	req.ReplicaID = toolReplica
-	for _, s := range asked {
+	req.ReplicaID = debuggingReplicaID
+	for _, s := range subjects {
 		if n := len(req.Topics); n == 0 || req.Topics[n-1].Topic != s.Partition.Topic {
 			req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: s.Partition.Topic})
 		}
@@ -89,27 +94,27 @@ func listEnds(asked []*progress) *kmsg.ListOffsetsRequest {
 	return req
 }
 
-func fetchEpochEnds(asked []*progress) *kmsg.FetchRequest {
-	return newFetch(toolReplica, 0, asked, func(s *progress, p *kmsg.FetchRequestTopicPartition) {
+func fetchEpochEnds(subjects []*subjectState) *kmsg.FetchRequest {
+	return newFetch(debuggingReplicaID, 0, subjects, func(s *subjectState, p *kmsg.FetchRequestTopicPartition) {
 		p.FetchOffset = BeyondEnd
 		p.LastFetchedEpoch = int32(s.epoch)
 	})
 }
 
-func fetchBatches(asked []*progress) *kmsg.FetchRequest {
-	return newFetch(BatchReplica, maxBatchBytes, asked, func(s *progress, p *kmsg.FetchRequestTopicPartition) {
-		p.FetchOffset = int64(s.Report.Common - 1)
+func fetchBatches(subjects []*subjectState) *kmsg.FetchRequest {
+	return newFetch(BatchFetchReplicaID, maxBatchBytes, subjects, func(s *subjectState, p *kmsg.FetchRequestTopicPartition) {
+		p.FetchOffset = int64(s.Report.CommonEnd - 1)
 		p.PartitionMaxBytes = int32(s.batchSize)
 	})
 }
 
-func newFetch(replica, maxBytes int32, asked []*progress, fill func(*progress, *kmsg.FetchRequestTopicPartition)) *kmsg.FetchRequest {
+func newFetch(replica, maxBytes int32, subjects []*subjectState, fill func(*subjectState, *kmsg.FetchRequestTopicPartition)) *kmsg.FetchRequest {
 	req := kmsg.NewPtrFetchRequest()
 	req.Version = fetchVersion
 	req.ReplicaID = replica
 	req.SessionEpoch = -1
 	req.MaxBytes = maxBytes
-	for _, s := range asked {
+	for _, s := range subjects {
 		if n := len(req.Topics); n == 0 || req.Topics[n-1].TopicID != s.Partition.ID {
 			req.Topics = append(req.Topics, kmsg.FetchRequestTopic{TopicID: s.Partition.ID})
 		}
@@ -149,13 +154,17 @@ func endOf(p *kmsg.ListOffsetsResponseTopicPartition) (kafka.Offset, error) {
 	case p != nil && p.ErrorCode != 0:
 		return 0, kafka.ErrorCode(p.ErrorCode)
 	case p == nil || p.Offset < 0:
-		return 0, errMissing
+		return 0, errIncompleteResponse
 	}
 	return kafka.Offset(p.Offset), nil
 }
 
-// epochEndOf returns the replica's latest epoch that is not above the one asked for, and where it ends.
-// The epoch is NoLeaderEpoch if the replica has only earlier ones.
+// epochEndOf returns the replica's latest epoch that is not above the requested one, and where it ends.
+//
+// A broker responds with an earlier epoch only if it also has a later one. Suppose that epoch 3 is requested.
+// A replica with the epochs 2 and 4 responds with the end of epoch 2. A replica whose latest epoch is 2, or that
+// has no epochs, responds with OFFSET_OUT_OF_RANGE. That is information about its log and not a failure, so
+// epochEndOf returns NoLeaderEpoch and no error.
 func epochEndOf(p *kmsg.FetchResponseTopicPartition) (kafka.LeaderEpoch, kafka.Offset, error) {
 	switch {
 	case p != nil && kafka.ErrorCode(p.ErrorCode) == kafka.ErrOffsetOutOfRange:
@@ -163,7 +172,7 @@ func epochEndOf(p *kmsg.FetchResponseTopicPartition) (kafka.LeaderEpoch, kafka.O
 	case p != nil && p.ErrorCode != 0:
 		return 0, 0, kafka.ErrorCode(p.ErrorCode)
 	case p == nil || p.DivergingEpoch.Epoch < 0 || p.DivergingEpoch.EndOffset < 0:
-		return 0, 0, errMissing
+		return 0, 0, errIncompleteResponse
 	}
 	return kafka.LeaderEpoch(p.DivergingEpoch.Epoch), kafka.Offset(p.DivergingEpoch.EndOffset), nil
 }

@@ -49,7 +49,7 @@ func Explain(f *Facts, now kafka.TimestampMs) []Reason {
 			"nothing is uploaded, and the log start follows that of the source instead of the topic's retention", kafka.RestoreFollowsKey, f.Follows, f.HighWatermark)
 		x.logStart()
 		x.compaction()
-	} else if f.Held {
+	} else if f.RestoreInProgress {
 		x.add("held", 0, "a restore holds the topic (%s) and has reached offset %d: clients are refused, and nothing is deleted, compacted or uploaded. "+
 			"If the restore was interrupted, run it again or delete the topic", kafka.RestoreInProgressKey, f.HighWatermark)
 	} else if f.Tiering != nil {

@@ -10,9 +10,9 @@ type Facts struct {
 	Conflict string `json:"conflict,omitempty"`
 	// Restoring says why this leader of an empty log does not know yet what remote storage has.
 	Restoring string `json:"restoring,omitempty"`
-	// Held says that the topic has barnabas.restore.in.progress.
-	Held bool `json:"held,omitempty"`
-	// Follows is the id of the source's topic, if the held topic is that of a standby.
+	// RestoreInProgress says that the topic has barnabas.restore.in.progress.
+	RestoreInProgress bool `json:"held,omitempty"`
+	// Follows is the id of the source's topic, if the topic is that of a standby.
 	Follows string `json:"follows,omitempty"`
 
 	LogStart         kafka.Offset `json:"logStartOffset"`

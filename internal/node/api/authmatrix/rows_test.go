@@ -114,7 +114,7 @@ func logComparisonRows() []row {
 		x := begin(c)
 		x.Next()
 		listed := kmsg.ListOffsetsResponseTopic{Topic: dataTopic, Partitions: make([]kmsg.ListOffsetsResponseTopicPartition, 1)}
-		x.Take(&kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{listed}})
+		x.HandleResponse(&kmsg.ListOffsetsResponse{Topics: []kmsg.ListOffsetsResponseTopic{listed}})
 		return x.Next().(*kmsg.FetchRequest)
 	}
 	return []row{
@@ -122,7 +122,7 @@ func logComparisonRows() []row {
 		made("for a comparison of logs", second).versions(13, 13).on(broker),
 		made("for the batch of a comparison", func(c *cluster) *kmsg.FetchRequest {
 			req := second(c)
-			req.ReplicaID = logcompare.BatchReplica
+			req.ReplicaID = logcompare.BatchFetchReplicaID
 			req.Topics[0].Partitions[0].FetchOffset = 0
 			req.Topics[0].Partitions[0].LastFetchedEpoch = -1
 			return req

@@ -9,23 +9,23 @@ var lostDiskMutants = []mutant{
 	},
 	{
 		"a recovering leader does not wait for reports", 1, "broker/replica/leader_comparison.go",
-		"if len(v.missing) > 0 && (",
-		"if !PLANTED && len(v.missing) > 0 && (",
+		"if len(plan.unreported) > 0 && !reportsTimedOut",
+		"if !PLANTED && len(plan.unreported) > 0 && !reportsTimedOut",
 	},
 	{
 		"a log that continues the leader's is not ahead", 1, "broker/replica/logcompare/decide.go",
-		"case r.Common >= l.End:",
-		"case r.Common >= l.End && PLANTED:\nreturn behind\ncase r.Common >= l.End:",
+		"case r.CommonEnd >= l.End:",
+		"case r.CommonEnd >= l.End && PLANTED:\nreturn behind\ncase r.CommonEnd >= l.End:",
 	},
 	{
 		"a longer log of the same epoch is not ahead", 9, "broker/replica/logcompare/decide.go",
-		"case r.Common >= r.End:",
-		"case r.Common >= r.End || PLANTED && l.End > 0 && !r.Later && r.Common >= l.End:",
+		"case r.CommonEnd >= r.End:",
+		"case r.CommonEnd >= r.End || PLANTED && l.End > 0 && !r.HasLaterEpoch && r.CommonEnd >= l.End:",
 	},
 	{
 		"a log that continues in a later epoch is not ahead", 17, "broker/replica/logcompare/decide.go",
-		"if !wouldHandOn(r, reports) {",
-		"if !wouldHandOn(r, reports) && !(PLANTED && r.Later && r.Common >= l.End) {",
+		"if !isEmptyBesideLongerLog(r, reports) {",
+		"if !isEmptyBesideLongerLog(r, reports) && !(PLANTED && r.HasLaterEpoch && r.CommonEnd >= l.End) {",
 	},
 	{
 		"a recovering leader is elected while a replica is absent", 6, "kraft/controller/election/election.go",
