@@ -174,12 +174,17 @@ func (r Report) Contradiction() string {
 
 // describeConflict describes a report that is conflicting or undecided.
 func (l Log) describeConflict(r Report) string {
-	switch {
-	case l.relationOf(r) == undecided:
+	if l.relationOf(r) == undecided {
 		return fmt.Sprintf("the log of broker %d diverges from the leader's at offset %d with an earlier epoch, and no stored high watermark proves that its records were never committed",
 			r.Replica, r.CommonEnd)
-	case r.HasLaterEpoch:
-		return fmt.Sprintf("broker %d is ahead but lacks records below the leader's high watermark %d", r.Replica, l.HighWatermark)
 	}
-	return fmt.Sprintf("the leader lacks records below the high watermark %d of broker %d", r.HighWatermark, r.Replica)
+	// If both logs are committed past the divergence, equal last common batches would have settled the conflict.
+	var uncompared string
+	if r.LastCommonBatch == BatchUnknown && l.HighWatermark > r.CommonEnd {
+		uncompared = ", and the last common batch could not be compared because it is deleted or unreadable, or there is none"
+	}
+	if r.HasLaterEpoch {
+		return fmt.Sprintf("broker %d is ahead but lacks records below the leader's high watermark %d%s", r.Replica, l.HighWatermark, uncompared)
+	}
+	return fmt.Sprintf("the leader lacks records below the high watermark %d of broker %d%s", r.HighWatermark, r.Replica, uncompared)
 }

@@ -112,6 +112,7 @@ func TestNoLogThatMayBeCommittedIsGivenUp(t *testing.T) {
 
 func TestWhichLogsConflict(t *testing.T) {
 	const history, leaderLacks, successorLacks, undecided = "another history", "the leader lacks", "is ahead but lacks", "no stored high watermark"
+	const uncompared = ", and the last common batch could not be compared"
 	for _, c := range []struct {
 		name          string
 		leader, other replica
@@ -126,6 +127,8 @@ func TestWhichLogsConflict(t *testing.T) {
 		{"an earlier unclean election", own("0022", 4), own("00000", 5), ""},
 		{"the same with the other leader", own("00000", 5), own("0022", 4), ""},
 		{"the same after retention", own("000022", 6).from(2), own("0000000", 7), ""},
+		{"the same if the last common batch is deleted", own("0022", 4).from(2), own("00000", 5), "high watermark 5 of broker 1" + uncompared},
+		{"the same if the other replica has deleted it", own("00000", 5), own("0022", 4).from(2), "the leader's high watermark 5" + uncompared},
 		{"a later epoch that was never committed", own("012", 1), own("01111", 5), leaderLacks},
 		{"a copy with a later epoch", foreign("22222", 3), own("000", 3), leaderLacks},
 		{"the same on the other replica", own("000", 3), foreign("22222", 3), successorLacks},
