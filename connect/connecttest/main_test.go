@@ -20,9 +20,9 @@ func expectCaught(t *testing.T, cases []testCase, name, want string) {
 	t.Parallel()
 	r := newRun(t)
 	r.lateness = 0
-	verdict := "no broken rule"
+	reported := "no broken rule"
 	r.fatalf = func(format string, args ...any) {
-		verdict = fmt.Sprintf(format, args...)
+		reported = fmt.Sprintf(format, args...)
 		runtime.Goexit()
 	}
 	done := make(chan struct{})
@@ -31,7 +31,7 @@ func expectCaught(t *testing.T, cases []testCase, name, want string) {
 		cases[slices.IndexFunc(cases, func(c testCase) bool { return c.name() == name })].play(r)
 	}()
 	<-done
-	if !strings.Contains(verdict, want) {
-		t.Errorf("%s has found %s, want %q", name, verdict, want)
+	if !strings.Contains(reported, want) {
+		t.Errorf("%s has found %s, want %q", name, reported, want)
 	}
 }

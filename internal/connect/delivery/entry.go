@@ -46,50 +46,73 @@ func keysOf(target *connect.Target, r *connect.Record) (keys []key) {
 	return keys
 }
 
-// entry is a record that was refused, or that waits behind one with its key or behind a long run.
+// entry is a refused or pending record, with the state of its retries.
 type entry struct {
 	target *connect.Target
 	record connect.Record
 	keys   []key
 	size   int
-	// call numbers the call of Deliver that has brought it.
+	// call is the number of the call of Deliver in which the record became pending.
 	call int
-	// writesBefore is its topic's count in Queue.writes when it came to be held.
+	// writesBefore is its topic's count in pendingRecords.writesByTopic when the record became pending.
 	writesBefore int
 
-	// refusal is the last one. It is nil before the first attempt.
+	// refusal is the record's latest refusal outside a probe. It is nil while the record is untried.
 	refusal *connect.Refusal
 	// retries counts the failures after the first, and the retries whose time has passed without an attempt.
-	// waitingSince is the time up to which they are counted.
-	retries      int
-	waitingSince time.Time
-	due          time.Time
-	topics       topicsWait
+	// retriesCountedUntil is the time up to which they are counted. It advances with each one.
+	retries             int
+	retriesCountedUntil time.Time
+	// due is the time of the next retry.
+	due time.Time
+	// otherTopicsWait is the state of the record's wait for the other topics of the task (invariant 9).
+	otherTopicsWait topicsWait
 
-	inRun      bool // it counts in the run of its topic
-	witnessed  bool // a later write for its topic has succeeded
-	passed     bool // one has succeeded before its first attempt, which makes a witness only for a refusal by content
-	followsBad bool // one of its keys was in badKeys at its last attempt
-	probed     bool // it was refused when it was tried ahead of its turn
-	visited    bool // the pass in progress has dealt with it
-	reported   bool
-	released   bool
+	// These fields say what is known about the target. A refused record normally joins the run of its topic, and
+	// leaves it at the next successful write for that topic. inRun and laterWriteSucceeded are never both set.
+
+	inRun               bool
+	laterWriteSucceeded bool
+	// overtakenWhileUntried is set if a write for the topic has succeeded while the record waited behind a long run.
+	// That counts as a later write only if the record's first refusal is by content. Any other refusal may come from
+	// an outage that has begun again since that write.
+	overtakenWhileUntried bool
+	// followsBad is set if the record had a bad key when a pass last tried it.
+	followsBad bool
+
+	// These fields say what the queue has done with the record.
+
+	// probed is set if the record was refused in a probe. It then gets no other probe. It stays untried, because probe
+	// discards the refusal.
+	probed bool
+	// triedInPass is set if the pass in progress has dealt with the record.
+	triedInPass bool
+	// reported is set once Target.Report and Host.DeadLetter have had the record. That may be before it is skipped,
+	// and it may then still be written: see Refusal.ReportEarly and Target.Ordered.
+	reported bool
+	// settled is set once the record is written or skipped.
+	settled bool
 }
 
-// fail notes a refusal. Time that has passed counts as retries, so records that are tried late, because many
-// wait or the target is slow, share one period of retries.
-func (e *entry) fail(now time.Time, refusal *connect.Refusal) {
+// countRefusal notes a refusal and schedules the next retry.
+//
+// Time that has passed counts as retries. Suppose that thousands of records are pending, or that the target is slow,
+// so that each record is tried much later than its back-off says. If each still needed all of its attempts, the task
+// would take many periods of retries to get through them. So every back-off that fits into the time since
+// retriesCountedUntil counts as one retry, and such records share one period. A record with a bad key gets no such
+// credit: it has at most one required retry, and that has to be a real attempt.
+func (e *entry) countRefusal(now time.Time, refusal *connect.Refusal) {
 	if e.refusal != nil {
 		e.retries++
-		e.waitingSince = earliest(now, e.waitingSince.Add(backoff(refusal, e.retries)))
+		e.retriesCountedUntil = earliest(now, e.retriesCountedUntil.Add(backoff(refusal, e.retries)))
 	}
 	e.refusal = refusal
 	for e.retries < refusal.Retries && !e.followsBad {
 		wait := backoff(refusal, e.retries+1)
-		if wait <= 0 || now.Sub(e.waitingSince) < wait {
+		if wait <= 0 || now.Sub(e.retriesCountedUntil) < wait {
 			break
 		}
-		e.waitingSince = e.waitingSince.Add(wait)
+		e.retriesCountedUntil = e.retriesCountedUntil.Add(wait)
 		e.retries++
 	}
 	e.due = now.Add(backoff(refusal, e.retries+1))
@@ -98,7 +121,7 @@ func (e *entry) fail(now time.Time, refusal *connect.Refusal) {
 // restartRetries gives the record a new period of retries.
 func (e *entry) restartRetries(now time.Time) {
 	e.retries = 0
-	e.waitingSince = now
+	e.retriesCountedUntil = now
 	if e.refusal != nil {
 		e.due = earliest(e.due, now.Add(backoff(e.refusal, 1)))
 	}
@@ -118,18 +141,27 @@ func earliest(a, b time.Time) time.Time {
 	return a
 }
 
-// waits reports whether the refusal must not fail the task.
-func (e *entry) waits() bool { return connect.IsRetry(e.refusal.Cause) }
+// looksLikeOutage reports whether the cause of the record's refusal is marked with connect.Retry. The task waits for
+// such a refusal to end, and does not fail because of it.
+func (e *entry) looksLikeOutage() bool { return connect.IsRetry(e.refusal.Cause) }
 
-// repeatable reports whether the record may be written again.
-func (e *entry) repeatable() bool { return e.refusal == nil || e.refusal.Retries > 0 || e.waits() }
+// allowsRetry reports whether the record may be written again. It is false only after a refusal that has no Retries
+// and does not look like an outage.
+func (e *entry) allowsRetry() bool {
+	return e.refusal == nil || e.refusal.Retries > 0 || e.looksLikeOutage()
+}
 
-// exhausted reports whether the record has used up its retries. One that follows a bad record has only one.
-func (e *entry) exhausted() bool {
+// hasHadRequiredRetries reports whether the record has been retried often enough to be bad. That need not end its
+// retries: while it lacks a later write, it stays pending and is still retried if its refusal allows that. The result
+// is false while the record waits for other topics (invariant 9).
+//
+// For a record with a bad key, one retry is enough. Only a refusal that needs a later write leads to that retry. After
+// any other, isBad gives up on the record whatever this method returns.
+func (e *entry) hasHadRequiredRetries() bool {
 	switch {
-	case e.refusal == nil || e.topics.isActive:
+	case e.refusal == nil || e.otherTopicsWait.isActive:
 		return false
-	case !e.repeatable():
+	case !e.allowsRetry():
 		return true
 	case e.followsBad:
 		return e.retries > 0

@@ -16,7 +16,8 @@ import (
 // 1 is the version of the format. TOPIC-ID is the topic's id, or empty if the brokers have none. The numbers are
 // offsets, each but the first as the distance from the one before. All but the last are pending, and the last is
 // the end of the range. In the example, 17 and 20 are pending, and the other records before 25 are written or
-// skipped. A list of more than 3,000 bytes ends before the first record that does not fit.
+// skipped. Once the text is longer than 3,000 bytes, no more pending records are added, and the range ends at the
+// first one that is left out.
 //
 // A task ignores the metadata if it has another version or topic id, or if the first number is not the committed
 // offset. Earlier releases and Java workers ignore it too. They write all records from the committed offset again,
@@ -25,18 +26,19 @@ import (
 const (
 	// metadataPrefix names the format and its version.
 	metadataPrefix = "barnabas-held 1 "
-	// maxMetadata keeps the list well below the default of offset.metadata.max.bytes.
+	// maxMetadata is the length beyond which encode adds no pending record. The text can exceed it by one pending
+	// record and the end of the range, which is still well below the default of offset.metadata.max.bytes.
 	maxMetadata = 3000
 )
 
-// remainder says that all records of a partition before end are done, except for the pending ones.
+// remainder says that all records of a partition before end are settled, except for the pending ones.
 type remainder struct {
 	// pending is sorted.
 	pending []int64
 	end     int64
 }
 
-// encode needs a pending record. If the list is too long, the text ends before the first record that does not fit.
+// encode needs a pending record. If it leaves out records because of maxMetadata, the range ends at the first of them.
 func (r remainder) encode(topicID string) string {
 	text := []byte(metadataPrefix + topicID + " ")
 	last := int64(0)
@@ -52,7 +54,9 @@ func (r remainder) encode(topicID string) string {
 	return string(strconv.AppendInt(text, r.end-last, 10))
 }
 
-// decodeRemainder returns false for any other metadata, and for that of another topic or offset, as a tool may have copied it.
+// decodeRemainder returns false for metadata in any other format. It also returns false for that of another offset or
+// topic id, since a tool may have copied it. If the brokers have no topic ids, the id is empty for all topics, so
+// metadata from another topic is accepted if its offset matches.
 func decodeRemainder(committed client.OffsetAndMetadata, topicID string) (r remainder, ok bool) {
 	list, found := strings.CutPrefix(committed.Metadata, metadataPrefix+topicID+" ")
 	if !found {
@@ -62,7 +66,9 @@ func decodeRemainder(committed client.OffsetAndMetadata, topicID string) (r rema
 	last := int64(0)
 	for text := range strings.SplitSeq(list, ",") {
 		step, err := strconv.ParseInt(text, 10, 64)
-		if err != nil || step < 0 || (step == 0 && len(offsets) > 0) || last+step < last {
+		ascends := step > 0 || (step == 0 && len(offsets) == 0) // Only the first offset may be zero.
+		overflows := last+step < last
+		if err != nil || !ascends || overflows {
 			return r, false
 		}
 		last += step

@@ -70,7 +70,7 @@ func (m *model) handOver() {
 func (m *model) poll() (records []connect.Record, end int64) {
 	end = min(m.read+int64(m.random.IntN(8)), int64(len(m.topic)))
 	for _, r := range m.topic[m.read:end] {
-		if !m.IsInherited(r.Origin) {
+		if !m.IsSettledByEarlierOwner(r.Origin) {
 			records = append(records, r)
 		}
 	}

@@ -12,6 +12,12 @@ func partitionOf(r *client.Record) client.TopicPartition {
 	return client.TopicPartition{Topic: r.Topic, Partition: r.Partition}
 }
 
+// noteUnconfirmed keeps the offsets of an unconfirmed write from being committed until a write for the same topic
+// succeeds.
+//
+// Suppose that a sink points at the wrong table, and its first records are deletes. They find nothing and report no
+// error. If their offsets were committed, the deletes would be lost when the user corrects the table. With a limit of
+// zero, the queue does not wait for that evidence.
 func (q *Queue) noteUnconfirmed(records []connect.Record) {
 	if q.Limit.Count == 0 {
 		return
@@ -28,9 +34,11 @@ func (q *Queue) noteUnconfirmed(records []connect.Record) {
 	}
 }
 
-// Progress returns how far a Put that has failed got, in the partitions where it has finished a first record.
+// Progress returns how far a failed Put has come in its records: for each partition, the offset after its leading
+// finished records. It leaves out a partition whose first record is not finished. The offsets may pass pending
+// records, so they have to go through Committable.
 func (q *Queue) Progress(records []connect.Record) client.Offsets {
-	if q.done == nil {
+	if q.finished.kept == nil {
 		return nil
 	}
 	progress := client.Offsets{}
@@ -38,7 +46,7 @@ func (q *Queue) Progress(records []connect.Record) client.Offsets {
 	for i := range records {
 		origin := records[i].Origin
 		partition := partitionOf(origin)
-		_, done := q.done[origin]
+		_, done := q.finished.kept[origin]
 		_, begun := progress[partition]
 		switch {
 		case stopped[partition]:
@@ -54,37 +62,39 @@ func (q *Queue) Progress(records []connect.Record) client.Offsets {
 	return progress
 }
 
-// Committable lowers offsets to the first record that is not settled (invariant 4). Their metadata then lists those
-// records, so that a successor does not write the others again. It does not change its argument.
+// Committable lowers offsets to the first record that is pending or, unless the limit is zero, had an unconfirmed
+// write (invariant 4). The metadata of an offset then lists the pending records, so that a successor does not write the
+// others again. An offset can also rise, past records that the earlier owner has settled. Committable does not change
+// its argument.
 func (q *Queue) Committable(offsets client.Offsets, topicID func(topic string) string) client.Offsets {
-	if len(q.held) == 0 && len(q.unconfirmed) == 0 && len(q.inherited) == 0 {
+	if len(q.pending.entries) == 0 && len(q.unconfirmed) == 0 && len(q.inherited) == 0 {
 		return offsets
 	}
-	held := map[client.TopicPartition][]int64{}
-	for _, e := range q.held {
-		if !e.released {
+	pending := map[client.TopicPartition][]int64{}
+	for _, e := range q.pending.entries {
+		if !e.settled {
 			partition := partitionOf(e.record.Origin)
-			held[partition] = append(held[partition], e.record.Origin.Offset)
+			pending[partition] = append(pending[partition], e.record.Origin.Offset)
 		}
 	}
-	lowered := maps.Clone(offsets)
+	committable := maps.Clone(offsets)
 	for partition, offset := range offsets {
-		left := q.remainderOf(partition, offset.Offset, held[partition])
+		left := q.remainderOf(partition, offset.Offset, pending[partition])
 		if len(left.pending) > 0 {
-			lowered[partition] = client.OffsetAndMetadata{Offset: left.pending[0], Metadata: left.encode(topicID(partition.Topic))}
+			committable[partition] = client.OffsetAndMetadata{Offset: left.pending[0], Metadata: left.encode(topicID(partition.Topic))}
 		} else if left.end != offset.Offset {
-			lowered[partition] = client.At(left.end)
+			committable[partition] = client.At(left.end)
 		}
 	}
-	return lowered
+	return committable
 }
 
 // remainderOf returns what is left to do in a partition whose records before next have reached the sink.
-func (q *Queue) remainderOf(partition client.TopicPartition, next int64, held []int64) remainder {
-	left := remainder{end: next, pending: held}
+func (q *Queue) remainderOf(partition client.TopicPartition, next int64, pending []int64) remainder {
+	left := remainder{end: next, pending: pending}
 	if old, found := q.inherited[partition]; found && old.end > next {
-		unread, _ := slices.BinarySearch(old.pending, next)
-		left = remainder{end: old.end, pending: append(held, old.pending[unread:]...)}
+		firstUnreadIndex, _ := slices.BinarySearch(old.pending, next)
+		left = remainder{end: old.end, pending: append(pending, old.pending[firstUnreadIndex:]...)}
 	}
 	for _, firsts := range q.unconfirmed {
 		if first, found := firsts[partition]; found {
@@ -104,8 +114,8 @@ func (q *Queue) Inherit(partition client.TopicPartition, committed client.Offset
 	}
 }
 
-// IsInherited reports whether an earlier owner of its partition has written or skipped a record.
-func (q *Queue) IsInherited(r *client.Record) bool {
+// IsSettledByEarlierOwner reports whether an earlier owner of its partition has written or skipped a record.
+func (q *Queue) IsSettledByEarlierOwner(r *client.Record) bool {
 	if len(q.inherited) == 0 {
 		return false
 	}

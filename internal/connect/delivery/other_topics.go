@@ -7,11 +7,12 @@ import (
 	"barnabas/client"
 )
 
-// leastBacklog is the number of unread offsets from which a task is catching up, and not only following its topics.
-const leastBacklog = 500
+// minBacklog is the number of unread offsets from which a task is catching up, and not only following its topics.
+const minBacklog = 500
 
-// crowdedShare is the part of the queue's room from which the held records of one topic crowd out the others.
-const crowdedShare = 20
+// largeShareDivisor defines a large share of the queue: a topic has one if its pending records take at least the
+// capacity divided by this number.
+const largeShareDivisor = 20
 
 // Span is a range of offsets, without To.
 type Span struct{ From, To int64 }
@@ -19,37 +20,46 @@ type Span struct{ From, To int64 }
 // Unread holds, for each partition, the offsets that Kafka has and no Put has accepted yet.
 type Unread map[client.TopicPartition]Span
 
-// topicsWait is the wait of a refused record for the other topics of its task, which may hold its parent row (invariant 9).
+// topicsWait is the wait of a refused record for the other topics of its task, which may have its parent row
+// (invariant 9).
 type topicsWait struct {
 	// awaited is what was unread when the record's retries first ended. Later records do not prolong the wait.
 	awaited Unread
-	// left is how much of it was unread at the last look, and advancedAt the first look with that result.
+	// left is how many of the awaited offsets were unread at the last check, and advancedAt is when that number last
+	// changed.
 	left       int64
 	advancedAt time.Time
-	// isActive is set if the record's last refusal has not made it bad because of this wait.
+	// isActive is set if the record has had Refusal.Retries, and gets another one only because of this wait.
 	isActive bool
 }
 
 // unread asks the host once in a turn, since thousands of records may need the answer.
 func (q *Queue) unread() Unread {
-	if q.unreadInTurn == nil {
-		q.unreadInTurn = q.Host.Unread()
+	if q.turn.unread == nil {
+		q.turn.unread = q.Host.Unread()
 	}
-	return q.unreadInTurn
+	return q.turn.unread
 }
 
-// awaitOtherTopics decides after a refusal whether a record that has used up its retries gets another attempt.
+// awaitOtherTopics decides after a refusal whether a record that has had Refusal.Retries gets another attempt.
+//
+// Suppose that a task loads a snapshot with one topic for each table, and the consumer returns the child rows long
+// before their parents. The retries of a child would end before its parent is read, and a good row would be skipped.
+// So the record is retried until the task has read what the other topics had when the record's retries first ended.
+// The wait ends early if the queue is full, or if the task has read none of the awaited offsets for a whole period of
+// retries.
 func (q *Queue) awaitOtherTopics(e *entry) {
-	wait := &e.topics
+	wait := &e.otherTopicsWait
 	wait.isActive = false
-	mayLackParent := e.refusal.ByContent && e.repeatable() && !e.followsBad
-	if !mayLackParent || !e.exhausted() || q.full() {
+	mayLackParent := e.refusal.ByContent && e.allowsRetry() && !e.followsBad
+	if !mayLackParent || !e.hasHadRequiredRetries() || q.isFull() {
 		return
 	}
 	if wait.awaited == nil {
 		wait.awaited = q.unread()
 	}
-	var left, leftInOthers int64 // The consumer may return much of the record's own topic first, which is progress too.
+	// The consumer may return much of the record's own topic first. That is progress too, so left includes that topic.
+	var left, leftInOthers int64
 	for partition, span := range q.unread() {
 		offsets := max(wait.awaited[partition].To-span.From, 0)
 		left += offsets
@@ -64,26 +74,29 @@ func (q *Queue) awaitOtherTopics(e *entry) {
 	period := time.Duration(e.refusal.Retries) * backoff(e.refusal, 1)
 	standsStill := q.Now().Sub(wait.advancedAt) >= period
 	wait.isActive = leftInOthers > 0 && !standsStill
-	if wait.isActive && leftInOthers >= leastBacklog { // Frequent attempts would take their time from those topics.
+	// While the task is catching up, frequent retries would take time from the topics that it has to read.
+	if wait.isActive && leftInOthers >= minBacklog {
 		e.due = q.Now().Add(period)
 	}
 }
 
-// crowdedTopics returns the Kafka topics whose held records would fill the queue while others have a backlog.
-func (q *Queue) crowdedTopics() (topics []string) {
-	if len(q.held) < maxHeld/2 && q.heldBytes < maxHeldBytes/2 {
+// topicsFillingQueue returns the Kafka topics that have a large share of the queue, if the queue is at least half full
+// and some other topic has unread records. If the worker went on reading them, child rows could fill the queue before
+// their parents are read.
+func (q *Queue) topicsFillingQueue() (topics []string) {
+	if len(q.pending.entries) < maxPending/2 && q.pending.bytes < maxPendingBytes/2 {
 		return nil
 	}
 	records := map[string]int{}
 	bytes := map[string]int{}
-	for _, e := range q.held {
-		if !e.released {
+	for _, e := range q.pending.entries {
+		if !e.settled {
 			records[e.record.Origin.Topic]++
 			bytes[e.record.Origin.Topic] += e.size
 		}
 	}
 	for topic := range records {
-		if records[topic] >= maxHeld/crowdedShare || bytes[topic] >= maxHeldBytes/crowdedShare {
+		if records[topic] >= maxPending/largeShareDivisor || bytes[topic] >= maxPendingBytes/largeShareDivisor {
 			topics = append(topics, topic)
 		}
 	}
@@ -95,9 +108,10 @@ func (q *Queue) crowdedTopics() (topics []string) {
 	return nil
 }
 
-// Blocked returns the Kafka topics, sorted, of which the worker is to read no more, so that the others have room.
-func (q *Queue) Blocked() []string {
-	topics := append(q.crowdedTopics(), q.originsOf(q.runsWithoutRoom())...)
+// TopicsToPause returns the Kafka topics, sorted, that the worker is to pause, so that the queue keeps capacity for
+// the others.
+func (q *Queue) TopicsToPause() []string {
+	topics := append(q.topicsFillingQueue(), q.originsOf(q.longRunsToPause())...)
 	slices.Sort(topics)
 	return slices.Compact(topics)
 }

@@ -58,7 +58,7 @@ func (f *family) produce(topic string, rows int, parentOf func(id int) string) {
 // poll passes 500 records of the first topic that has any and is not blocked to Put, which takes a second.
 func (f *family) poll() {
 	f.Helper()
-	blocked := f.Blocked()
+	blocked := f.TopicsToPause()
 	var records []connect.Record
 	for _, topic := range f.topics {
 		if queued := f.queued[topic]; len(queued) > 0 && !slices.Contains(blocked, topic) {

@@ -39,9 +39,9 @@ func numbered(n int, format string) string {
 func (r *rig) work(limit time.Duration, texts string) (time.Duration, error) {
 	began := r.now
 	records := r.records(texts)
-	for r.now.Sub(began) < limit && (len(records) > 0 || r.Held() > 0) {
+	for r.now.Sub(began) < limit && (len(records) > 0 || r.Pending() > 0) {
 		poll := records[:min(len(records), 500)]
-		if len(r.Blocked()) > 0 && r.done == nil {
+		if len(r.TopicsToPause()) > 0 && r.finished.kept == nil {
 			poll = nil
 		}
 		attempts := len(r.attempts)
@@ -86,7 +86,7 @@ func (r *rig) attemptsOf(text string) (n int) {
 func TestSearchContinuesAfterEachTurn(t *testing.T) {
 	for _, isNamed := range []bool{false, true} {
 		r := newRig(t, refuseBad)
-		r.latency = turn
+		r.latency = turnLength
 		r.template.Certain = true
 		records := r.records(numbered(300, "a%d=x") + "b=bad " + numbered(199, "c%d=x"))
 		if isNamed {
@@ -192,9 +192,9 @@ func TestLongRunIsSkippedAfterOnePeriod(t *testing.T) {
 	}
 }
 
-func TestGoodRecordsOfTheNextPollAreWitnessesForALongRun(t *testing.T) {
+func TestGoodRecordsOfTheNextPollAreLaterWritesForALongRun(t *testing.T) {
 	r := newContentRig(t, false)
-	r.latency = turn / 20
+	r.latency = turnLength / 20
 	r.mustSettle(10*period, numbered(250, "a%d=bad")+numbered(50, "b%d=x")+numbered(250, "c%d=bad")+numbered(50, "d%d=x"))
 	r.wantCounts(100, 500)
 }
@@ -205,7 +205,7 @@ func TestGoodRecordsOfTheNextPollWaitForNoRetryOfALongRun(t *testing.T) {
 	r.wantCounts(100, 500)
 }
 
-func TestShortRecoveryMakesNoWitnessForTheRecordsBehindARun(t *testing.T) {
+func TestShortRecoveryIsNoLaterWriteForTheRecordsBehindARun(t *testing.T) {
 	r := newContentRig(t, true)
 	r.template.ByContent = false
 	r.refuses = func(text string) error {
@@ -233,7 +233,7 @@ func TestErrorThatMeetsEveryKeyMakesNoDeadLetter(t *testing.T) {
 // A sink that repeats a write whose outcome it does not know relies on the same records being in it.
 func TestInterruptedSearchDoesNotDivideAnotherBatch(t *testing.T) {
 	r := newContentRig(t, true)
-	r.latency = turn
+	r.latency = turnLength
 	if err := r.putOnce(r.records("a=1 b=2 c=3 d=bad")); !errors.Is(err, ErrYield) {
 		t.Fatal(err)
 	}
@@ -271,7 +271,7 @@ func TestSlowRetriesOfTheFirstRecordsDoNotStarveTheOthers(t *testing.T) {
 	r.refuses = refuseAll
 	r.deliver(1, numbered(20, "%d=bad")+"late=x")
 	r.refuses = refuseBad
-	r.latency = turn
+	r.latency = turnLength
 	r.deliver(25, "")
 	r.want("written", r.written, "late=x")
 }

@@ -10,8 +10,8 @@ import (
 	"barnabas/connect"
 )
 
-// turn is how long a Put may start writes. The worker then polls its consumer and commits.
-const turn = 2 * time.Second
+// turnLength is how long a turn may start attempts. The worker then polls its consumer and commits.
+const turnLength = 2 * time.Second
 
 // ErrYield ends a Put that has used up its turn. The worker repeats the call at once.
 var ErrYield = connect.RetryAfter(errors.New("the task continues after polling Kafka"), 0)
@@ -24,21 +24,26 @@ type Host interface {
 	Write(ctx context.Context, target *connect.Target, records []connect.Record) error
 	// DeadLetter returns when the dead letter queue has the record, or at once if none applies.
 	DeadLetter(ctx context.Context, record *connect.Record, cause error) error
-	// CountRetry counts a retry of a held record that has failed. Stalled means that it waits for a later write.
+	// CountRetry counts a failed retry of a pending record. Stalled means that the record still needs a later write.
 	CountRetry(record *connect.Record, cause error, stalled bool)
 	// Unread returns a new map, which may lack the partitions that have nothing unread.
 	Unread() Unread
-	// CountSkipped counts a bad record that is skipped. Overtaken means that a record of its topic was written while it was held.
+	// CountSkipped counts a bad record that is skipped. Overtaken means that a record of its topic was written while
+	// it was pending.
 	CountSkipped(record *connect.Record, cause error, overtaken bool)
 	// Fail returns the fatal error for a bad record that is not skipped.
 	Fail(record *connect.Record, cause error, tolerance connect.Tolerance) error
 }
 
-// Limit bounds the refusals in a row of one topic. Zero means that a refused record needs no later write to be bad.
+// Limit bounds the run of one topic: the number of distinct records, not of attempts, that are refused in a row.
 type Limit struct {
-	Key   string
+	// Key is the configuration key, for messages.
+	Key string
+	// Count is the length above which a run is long. Zero means that a refused record needs no later write to be bad,
+	// unless its refusal looks like an outage.
 	Count int
-	// IsSet says that the user has set the key. The limit then applies to refusals by content too, and no later record is tried.
+	// IsSet says that the user has set the key. With a Count above zero, a refusal by content then needs a later write
+	// even if there is a dead letter queue, and a long run gets no probes.
 	IsSet bool
 }
 
@@ -57,75 +62,117 @@ type Config struct {
 }
 
 // Queue delivers the records of one open sink.
+//
+// As long as the target accepts every write, the queue only notes which records are finished and when the turn
+// ends. A refusal leads to one of these states:
+//
+//	retrying in place  The refusal looks like an outage, so the worker repeats the call with the same batch after
+//	                   a back-off. batch.retriesInPlace counts the repetitions.
+//	searching          The refused batch has several records, and batch.search divides it.
+//	stopped            One record is refused, and bad records are not skipped. No later record is tried until
+//	                   batch.stoppedAt is written. If its retries run out first, the task fails.
+//	records pending    One record is refused, and bad records are skipped. Unless the refusal is certain, the
+//	                   record is added to pending, and Deliver goes on. Put retries it when it is due.
+//	long run           More pending records of a topic were refused in a row than the limit. New records of
+//	                   that topic become pending without an attempt. Each topic has its own run in runs.
+//	full               pending has reached its capacity, and no new record is tried or added.
+//
+// The first three describe the current batch. The last three outlast it, and can apply together with them.
 type Queue struct {
 	Config
 
-	// finished holds the records that are written, skipped or held since the last call of the sink that succeeded.
-	// After a call that fails they move to done, which is slower to fill.
-	finished []*client.Record
-	done     map[*client.Record]struct{}
-	// interrupted is set if the last Deliver has failed. A sink that called it from Flush repeats it after a Put.
-	interrupted bool
-	// used is set once Deliver has finished a record.
-	used bool
-	// turnEnds is zero outside Put. wrote is set once the current Put has tried a write.
-	turnEnds time.Time
-	wrote    bool
-	// unreadInTurn is nil until the current turn needs it.
-	unreadInTurn Unread
+	// These fields follow the calls that the worker and the sink make.
+	turn     turn
+	batch    currentBatch
+	finished finishedRecords
 
-	// repeats counts the retries in place of the current batch. A Deliver that has only found its records done, and
-	// so has not set wroteInCall, is about an earlier batch.
-	repeats     int
-	wroteInCall bool
-	// calls counts the calls of Deliver.
-	calls  int
-	search search
-	// stuck is the refused record of a target that skips nothing.
-	stuck *entry
+	// These fields are about the pending records. They are used only if bad records are skipped (invariant 3).
+	pending pendingRecords
+	retries retryState
+	badKeys badKeys
 
-	// held is in the order of arrival. heldKeys counts its records by key.
-	held      []*entry
-	heldKeys  map[key]int
-	heldBytes int
-	bad       badKeys
-	// writes counts the written records of each topic that has had a held one since no record was held.
-	writes map[string]*int
-	// inPass is set while a pass through the held records is incomplete.
-	inPass bool
-	// untriedSize bounds a write of held records that have had no attempt. It doubles with each success.
-	untriedSize int
-	// reachedSince is the first attempt after the last outage or pause, and zero until then. Only later time counts as retries.
-	reachedSince time.Time
-	// runs holds the run of each topic that has one.
+	// These fields are about refusals in a row. Their topics are those that records have after their transforms.
+
+	// runs has an element for each topic that has a run.
 	runs map[string]*run
-	// behindRuns holds the topics of which records were held behind a long run since their last write.
-	behindRuns map[string]bool
-	// othersAdvance is set by a write while some topic is over the limit, and cleared when that has prolonged its run.
-	othersAdvance bool
-	// unconfirmed holds, by topic, the first unconfirmed write of each partition since the last write.
+	// hasUntriedBehindRun is set for a topic if, since its last successful write, a record has become pending
+	// during a long run.
+	hasUntriedBehindRun map[string]bool
+	// otherTopicWritten is set by a successful write while another topic has a long run. checkRun then gives that
+	// run more time instead of failing the task, and clears the field.
+	otherTopicWritten bool
+
+	// These fields, together with the pending records, decide which offsets may be committed (invariant 4).
+
+	// unconfirmed has, for each topic, the lowest offset in each partition that had an unconfirmed write since the
+	// topic's last successful write.
 	unconfirmed map[string]map[client.TopicPartition]int64
-	// inherited holds what the last owner of a partition has left to do.
+	// inherited has what the earlier owner of a partition has left to do, according to its offset metadata.
 	inherited map[client.TopicPartition]remainder
+}
+
+// turn is the period in which the queue may start writes before it returns to the worker. A Put has two turns, one
+// for the retries of pending records and one for the sink's Put, so that neither starves the other.
+type turn struct {
+	// endsAt is zero outside Put. A Deliver that the sink calls from Flush therefore has no time limit.
+	endsAt time.Time
+	// attempted is set once the turn has tried a write. A turn does not end before that, so each makes progress.
+	attempted bool
+	// unread caches the result of Host.Unread. It is nil until the turn needs it.
+	unread Unread
+}
+
+// currentBatch is the state of the records that the sink is passing to Deliver. It outlasts a call that fails,
+// because the sink then repeats the call with the same records.
+type currentBatch struct {
+	// call is the number of the latest call of Deliver, and attemptedInCall is set once that call has tried a write.
+	call            int
+	attemptedInCall bool
+	// retriesInPlace counts how often the batch was repeated because its refusal looked like an outage.
+	retriesInPlace int
+	search         search
+	// stoppedAt is the refused record of a target whose bad records are not skipped, or nil. It is not pending.
+	stoppedAt *entry
+}
+
+// finishedRecords remembers the records that Deliver has finished, so that a repeated call leaves them out (invariant 6).
+type finishedRecords struct {
+	// recent has the records that were finished since a Put last returned from the sink or a Deliver failed. Most
+	// calls succeed, and appending to a slice is cheaper than filling a map.
+	recent []*client.Record
+	// kept takes over the recent records when a call fails. It is nil while there is no call to repeat.
+	kept map[*client.Record]struct{}
+	// deliverFailed is set if the last Deliver has failed. A sink that called it from Flush repeats it only after
+	// another Put, so that Put must not clear kept when it succeeds.
+	deliverFailed bool
+	// hasHadAny is set once Deliver has finished a record, and stays set.
+	hasHadAny bool
 }
 
 // New returns an empty Queue.
 func New(config Config) *Queue {
-	return &Queue{Config: config, heldKeys: map[key]int{}, writes: map[string]*int{}, runs: map[string]*run{}, behindRuns: map[string]bool{},
-		untriedSize: 1, unconfirmed: map[string]map[client.TopicPartition]int64{}, inherited: map[client.TopicPartition]remainder{}}
+	return &Queue{
+		Config:              config,
+		pending:             pendingRecords{countByKey: map[key]int{}, writesByTopic: map[string]*int{}},
+		retries:             retryState{untriedBatchSize: 1},
+		runs:                map[string]*run{},
+		hasUntriedBehindRun: map[string]bool{},
+		unconfirmed:         map[string]map[client.TopicPartition]int64{},
+		inherited:           map[client.TopicPartition]remainder{},
+	}
 }
 
 // Put makes the retries that are due, and then calls the sink's Put.
 func (q *Queue) Put(ctx context.Context, put func() error) (err error) {
 	q.startTurn()
 	defer func() {
-		q.turnEnds = time.Time{}
+		q.turn.endsAt = time.Time{}
 		if err != nil && !errors.Is(err, ErrYield) {
 			q.NotePause()
 		}
 	}()
-	q.bad.expire(q.Now())
-	if err := q.retryHeld(ctx); err != nil {
+	q.badKeys.expire(q.Now())
+	if err := q.retryPending(ctx); err != nil {
 		return err
 	}
 	q.startTurn()
@@ -133,77 +180,83 @@ func (q *Queue) Put(ctx context.Context, put func() error) (err error) {
 		q.keepFinished()
 		return err
 	}
-	clear(q.finished)
-	q.finished = q.finished[:0]
-	if !q.interrupted {
-		q.done = nil
+	clear(q.finished.recent)
+	q.finished.recent = q.finished.recent[:0]
+	if !q.finished.deliverFailed {
+		q.finished.kept = nil
 	}
 	return nil
 }
 
-// NotePause keeps the time until the next attempt from counting as retries. What a held record lacks cannot
-// arrive while the task writes nothing.
-func (q *Queue) NotePause() { q.reachedSince = time.Time{} }
+// NotePause keeps the time until the next attempt from counting as retries. What a pending record lacks, such as its
+// parent row, cannot arrive while the task writes nothing.
+func (q *Queue) NotePause() { q.retries.countFrom = time.Time{} }
 
 func (q *Queue) startTurn() {
-	q.turnEnds = q.Now().Add(turn)
-	q.wrote = false
-	q.unreadInTurn = nil
+	q.turn.endsAt = q.Now().Add(turnLength)
+	q.turn.attempted = false
+	q.turn.unread = nil
 }
 
+// keepFinished prepares for the repetition of a call that has failed.
 func (q *Queue) keepFinished() {
-	if len(q.finished) > 0 && q.done == nil {
-		q.done = map[*client.Record]struct{}{}
+	if len(q.finished.recent) > 0 && q.finished.kept == nil {
+		q.finished.kept = map[*client.Record]struct{}{}
 	}
-	for _, origin := range q.finished {
-		q.done[origin] = struct{}{}
+	for _, origin := range q.finished.recent {
+		q.finished.kept[origin] = struct{}{}
 	}
-	clear(q.finished)
-	q.finished = q.finished[:0]
+	clear(q.finished.recent)
+	q.finished.recent = q.finished.recent[:0]
 }
 
-// IsUsed reports whether the sink writes through Deliver. What its earlier calls have written is then committed when one fails.
-func (q *Queue) IsUsed() bool { return q.used }
+// IsUsed reports whether the sink writes through Deliver. If it does, and a call of the sink fails, the worker still
+// commits what the earlier calls have written.
+func (q *Queue) IsUsed() bool { return q.finished.hasHadAny }
 
 func (q *Queue) finish(records []connect.Record) {
-	q.used = true
+	q.finished.hasHadAny = true
 	for i := range records {
-		q.finished = append(q.finished, records[i].Origin)
+		q.finished.recent = append(q.finished.recent, records[i].Origin)
 	}
 }
 
 // Deliver implements connect.SinkTask.
+//
+// A sink may call Deliver several times in one Put. When the worker repeats that Put, the first calls find all their
+// records finished and make no attempt. Those calls must not reset the search or the count of retries in place, which
+// belong to the later call that has failed.
 func (q *Queue) Deliver(ctx context.Context, target *connect.Target, records []connect.Record) error {
-	q.wroteInCall = false
-	q.calls++
+	q.batch.attemptedInCall = false
+	q.batch.call++
 	err := q.deliver(ctx, target, records)
-	q.interrupted = err != nil
-	if q.interrupted {
+	q.finished.deliverFailed = err != nil
+	if q.finished.deliverFailed {
 		q.keepFinished()
 		if rest := q.unfinished(records); len(rest) > 0 {
-			q.search.first = rest[0].Origin
+			q.batch.search.first = rest[0].Origin
 		}
-	} else if q.wroteInCall {
-		q.repeats = 0
-		q.search = search{}
+	} else if q.batch.attemptedInCall {
+		q.batch.retriesInPlace = 0
+		q.batch.search = search{}
 	}
 	return err
 }
 
 func (q *Queue) deliver(ctx context.Context, target *connect.Target, records []connect.Record) error {
 	records = q.unfinished(records)
-	if len(records) > 0 && records[0].Origin != q.search.first {
-		q.search = search{}
+	if len(records) > 0 && records[0].Origin != q.batch.search.first {
+		q.batch.search = search{}
 	}
 	for len(records) > 0 {
-		size := q.search.size(len(records))
-		batch, rest, err := q.sift(target, records[:size])
+		size := q.batch.search.size(len(records))
+		batch, rest, err := q.selectBatch(target, records[:size])
 		if err != nil {
 			return err
 		}
-		if sifted := size - len(batch) - len(rest); sifted > 0 {
+		if leftOut := size - len(batch) - len(rest); leftOut > 0 {
 			records = slices.Concat(batch, rest, records[size:])
-			q.search.advance(sifted)
+			q.batch.search.advance(leftOut)
 		}
 		if len(batch) == 0 {
 			continue
@@ -214,7 +267,7 @@ func (q *Queue) deliver(ctx context.Context, target *connect.Target, records []c
 		}
 		if finished {
 			records = records[len(batch):]
-			q.search.advance(len(batch))
+			q.batch.search.advance(len(batch))
 		}
 	}
 	return nil
@@ -222,21 +275,23 @@ func (q *Queue) deliver(ctx context.Context, target *connect.Target, records []c
 
 // unfinished leaves out the records that an earlier call has finished (invariant 6). It does not change the slice.
 func (q *Queue) unfinished(records []connect.Record) []connect.Record {
-	if q.done == nil {
+	if q.finished.kept == nil {
 		return records
 	}
 	return slices.DeleteFunc(slices.Clone(records), func(r connect.Record) bool {
-		_, done := q.done[r.Origin]
+		_, done := q.finished.kept[r.Origin]
 		return done
 	})
 }
 
-// attempt writes a batch, and reports whether its records are finished. If not, the search tries fewer next.
+// attempt writes a batch, and reports whether its records are finished. If they are not and there is no error, the
+// search has chosen fewer records for the next attempt. With an error the first result has no meaning, and only
+// q.finished says which records a repeated call leaves out.
 func (q *Queue) attempt(ctx context.Context, target *connect.Target, batch []connect.Record) (finished bool, err error) {
-	if refusal := q.search.knownRefusal(batch); refusal != nil {
-		return true, q.refuse(ctx, target, batch, refusal)
+	if refusal := q.batch.search.knownRefusal(batch); refusal != nil {
+		return true, q.handleRefusal(ctx, target, batch, refusal)
 	}
-	if err := q.admit(); err != nil {
+	if err := q.checkMayAttempt(); err != nil {
 		return false, err
 	}
 	refusal, err := q.write(ctx, target, batch)
@@ -244,34 +299,42 @@ func (q *Queue) attempt(ctx context.Context, target *connect.Target, batch []con
 	case err != nil:
 		return false, err
 	case refusal == nil:
-		q.stuck = nil
+		q.batch.stoppedAt = nil
 		q.finish(batch)
-		return true, q.skipUnrepeatable(ctx)
-	case q.repeatsInPlace(target, batch, refusal):
-		q.repeats++
-		return false, connect.RetryAfter(refusal.Cause, backoff(refusal, q.repeats))
+		return true, q.skipBadWithoutRetries(ctx)
+	case q.shouldRetryInPlace(target, batch, refusal):
+		q.batch.retriesInPlace++
+		return false, connect.RetryAfter(refusal.Cause, backoff(refusal, q.batch.retriesInPlace))
 	case len(batch) == 1:
-		return true, q.refuse(ctx, target, batch, refusal)
+		return true, q.handleRefusal(ctx, target, batch, refusal)
 	}
-	q.search.split(batch, refusal)
+	q.batch.search.split(batch, refusal)
 	return false, nil
 }
 
-// repeatsInPlace reports whether to treat a refusal that looks like an outage as one. Most of those pass within their
-// retries, and then no record has overtaken another, and the target has not been flooded with attempts.
-func (q *Queue) repeatsInPlace(target *connect.Target, batch []connect.Record, refusal *connect.Refusal) bool {
+// shouldRetryInPlace reports whether to repeat a refused batch as it is, instead of searching it for bad records.
+//
+// That applies to a refusal that looks like an outage. Most outages end within the retries, and then no record has
+// overtaken another, and the target has not been flooded with the attempts of a search. The search begins once the
+// retries are used up, or at once if the topic already has a run. If bad records are not skipped, the batch is
+// repeated for as long as the refusal lasts.
+func (q *Queue) shouldRetryInPlace(target *connect.Target, batch []connect.Record, refusal *connect.Refusal) bool {
 	if refusal.Certain || !connect.IsRetry(refusal.Cause) {
 		return false
 	}
-	return !q.skips(target) || (q.repeats < refusal.Retries && q.runs[batch[0].Topic] == nil)
+	return !q.skipsBadRecords(target) || (q.batch.retriesInPlace < refusal.Retries && q.runs[batch[0].Topic] == nil)
 }
 
-// sift returns the records that are to be written now. It leaves out those that are ignored, and holds
-// those that have the key of a held or a bad one (invariant 2) or the topic of a run (invariant 7).
-// It stops at one that can be held only after the batch is
-// settled, and returns it with the rest. It does not change the slice.
-func (q *Queue) sift(target *connect.Target, records []connect.Record) (batch, rest []connect.Record, err error) {
-	if len(q.held) == 0 && q.bad.isEmpty() && target.Ignores == nil {
+// selectBatch returns the records that are to be written now. It finishes those that the target ignores. It makes a
+// record pending, without an attempt, if it has a bad key or the key of a pending record (invariant 2), or if its
+// topic has a long run (invariant 7). It does not change the slice.
+//
+// It may stop early, and then returns the records that it has not dealt with as rest. Suppose that a record has to
+// wait because of its key A, and shares its other key B with an earlier record of the batch. If it became pending now
+// and the earlier record were then refused, the two would be pending in the wrong order. So the batch has to be
+// finished first. selectBatch also stops at a record that has to wait if the queue is full.
+func (q *Queue) selectBatch(target *connect.Target, records []connect.Record) (batch, rest []connect.Record, err error) {
+	if len(q.pending.entries) == 0 && q.badKeys.isEmpty() && target.Ignores == nil {
 		return records, nil, nil
 	}
 	for i := range records {
@@ -280,32 +343,33 @@ func (q *Queue) sift(target *connect.Target, records []connect.Record) (batch, r
 			q.finish(records[i : i+1])
 			continue
 		}
-		follows, addsKey := q.followsHeld(target, r)
-		follows = follows || q.overLimit(r.Topic)
+		follows, addsKey := q.followsPendingOrBad(target, r)
+		follows = follows || q.hasLongRun(r.Topic)
 		switch {
 		case !follows && len(batch) == i:
 			batch = records[: i+1 : i+1]
 		case !follows:
 			batch = append(batch, *r)
-		case len(batch) > 0 && (addsKey || q.full()): // A record of the batch may have the added key, and be refused.
+		case len(batch) > 0 && (addsKey || q.isFull()): // A record of the batch may have the added key, and be refused.
 			return batch, records[i:], nil
-		case q.full():
-			return nil, nil, q.waitForHeld()
+		case q.isFull():
+			return nil, nil, q.queueFullError()
 		default:
-			q.hold(target, r)
+			q.addPending(target, r)
 			q.finish(records[i : i+1])
 		}
 	}
 	return batch, nil, nil
 }
 
-// admit returns an error if a new batch has to wait.
-func (q *Queue) admit() error {
-	if q.stuck != nil && q.Now().Before(q.stuck.due) {
-		return connect.RetryAfter(q.stuck.refusal.Cause, q.stuck.due.Sub(q.Now()))
+// checkMayAttempt returns an error if a new batch has to wait: for the back-off of the record at which the task has
+// stopped, for capacity in the queue, or for the next turn.
+func (q *Queue) checkMayAttempt() error {
+	if q.batch.stoppedAt != nil && q.Now().Before(q.batch.stoppedAt.due) {
+		return connect.RetryAfter(q.batch.stoppedAt.refusal.Cause, q.batch.stoppedAt.due.Sub(q.Now()))
 	}
-	if q.full() {
-		return q.waitForHeld()
+	if q.isFull() {
+		return q.queueFullError()
 	}
 	if q.turnIsOver() {
 		return ErrYield
@@ -314,18 +378,19 @@ func (q *Queue) admit() error {
 }
 
 func (q *Queue) turnIsOver() bool {
-	return q.wrote && !q.turnEnds.IsZero() && !q.Now().Before(q.turnEnds)
+	return q.turn.attempted && !q.turn.endsAt.IsZero() && !q.Now().Before(q.turn.endsAt)
 }
 
-// write makes one attempt. It returns a refusal, another error, or neither.
+// write makes one attempt. It returns a refusal, another error, or neither. It returns neither for an unconfirmed
+// write too.
 func (q *Queue) write(ctx context.Context, target *connect.Target, records []connect.Record) (*connect.Refusal, error) {
 	if err := q.Host.Confirm(ctx); err != nil {
 		return nil, err
 	}
-	q.wrote = true
-	q.wroteInCall = true
-	if q.reachedSince.IsZero() {
-		q.reachedSince = q.Now()
+	q.turn.attempted = true
+	q.batch.attemptedInCall = true
+	if q.retries.countFrom.IsZero() {
+		q.retries.countFrom = q.Now()
 	}
 	err := q.Host.Write(ctx, target, records)
 	if refusal, ok := errors.AsType[*connect.Refusal](err); ok && !connect.IsFatal(err) {
@@ -343,14 +408,14 @@ func (q *Queue) write(ctx context.Context, target *connect.Target, records []con
 	return nil, nil
 }
 
-func (q *Queue) skips(target *connect.Target) bool {
+func (q *Queue) skipsBadRecords(target *connect.Target) bool {
 	return target.Tolerance == connect.TolerateAll || (target.Tolerance == connect.TolerateByWorker && q.Tolerant)
 }
 
-// refuse takes the refusal of one record that is not held.
-func (q *Queue) refuse(ctx context.Context, target *connect.Target, one []connect.Record, refusal *connect.Refusal) error {
-	if !q.skips(target) {
-		return q.repeatOrFail(ctx, target, &one[0], refusal)
+// handleRefusal deals with the refusal of a single record that is not pending yet.
+func (q *Queue) handleRefusal(ctx context.Context, target *connect.Target, one []connect.Record, refusal *connect.Refusal) error {
+	if !q.skipsBadRecords(target) {
+		return q.retryOrFail(ctx, target, &one[0], refusal)
 	}
 	if refusal.Certain {
 		if err := q.skip(ctx, &entry{target: target, record: one[0], refusal: refusal}, false); err != nil {
@@ -359,21 +424,24 @@ func (q *Queue) refuse(ctx context.Context, target *connect.Target, one []connec
 		q.finish(one)
 		return nil
 	}
-	e := q.hold(target, &one[0])
+	e := q.addPending(target, &one[0])
 	q.finish(one)
-	defer q.compact()
-	return q.noteRefusal(ctx, e, refusal)
+	defer q.removeSettled()
+	return q.handlePendingRefusal(ctx, e, refusal)
 }
 
-// repeatOrFail keeps the task at a refused record (invariant 3).
-func (q *Queue) repeatOrFail(ctx context.Context, target *connect.Target, record *connect.Record, refusal *connect.Refusal) error {
-	if q.stuck == nil || q.stuck.record.Origin != record.Origin {
-		q.stuck = &entry{target: target, record: *record}
+// retryOrFail deals with a refused record of a target whose bad records are not skipped. It asks the worker to repeat
+// the call until the record's retries are used up, and then fails the task. No later record is tried meanwhile
+// (invariant 3). A certain refusal fails the task at once.
+func (q *Queue) retryOrFail(ctx context.Context, target *connect.Target, record *connect.Record, refusal *connect.Refusal) error {
+	if q.batch.stoppedAt == nil || q.batch.stoppedAt.record.Origin != record.Origin {
+		q.batch.stoppedAt = &entry{target: target, record: *record}
 	}
-	e := q.stuck
-	e.waitingSince = q.Now() // It is retried on time, and each retry counts once.
-	e.fail(q.Now(), refusal)
-	if !refusal.Certain && !e.exhausted() {
+	e := q.batch.stoppedAt
+	// This record is retried on time, so only its attempts count as retries, and not the time that has passed.
+	e.retriesCountedUntil = q.Now()
+	e.countRefusal(q.Now(), refusal)
+	if !refusal.Certain && !e.hasHadRequiredRetries() {
 		return connect.RetryAfter(refusal.Cause, e.due.Sub(q.Now()))
 	}
 	if target.Report != nil {

@@ -190,7 +190,7 @@ func TestRunOfRefusalsFailsTheTaskAtALimitThatIsSet(t *testing.T) {
 	r.reopen(Config{Tolerant: true, HasDeadLetters: true, Limit: Limit{Key: DefaultLimit.Key, Count: DefaultLimit.Count, IsSet: true}})
 	r.template.ByContent = true
 	records := r.records(manyKeys(300))
-	if err := r.run(2, records); err != nil || r.runLength("t") != DefaultLimit.Count+1 || !slices.Equal(r.Blocked(), []string{"t"}) {
+	if err := r.run(2, records); err != nil || r.runLength("t") != DefaultLimit.Count+1 || !slices.Equal(r.TopicsToPause(), []string{"t"}) {
 		t.Fatalf("%d records were tried, and the error is %v", r.runLength("t"), err)
 	}
 	if err := r.run(1, nil); !connect.IsFatal(err) || !strings.Contains(err.Error(), DefaultLimit.Key+"=0") {
@@ -239,12 +239,12 @@ func TestWithoutALimitNoLaterWriteIsNeeded(t *testing.T) {
 	r.want("skipped", r.skipped, manyKeys(300))
 }
 
-func TestHeldRecordsAreBounded(t *testing.T) {
+func TestPendingRecordsAreBounded(t *testing.T) {
 	r := newRig(t, refuseBad)
 	r.deliver(1, "a=bad")
-	records := r.records(strings.Repeat("a=1 ", maxHeld+10))
-	if err := r.putOnce(records); !connect.IsRetry(err) || len(r.held) != maxHeld {
-		t.Fatalf("%d records are held, and the error is %v", len(r.held), err)
+	records := r.records(strings.Repeat("a=1 ", maxPending+10))
+	if err := r.putOnce(records); !connect.IsRetry(err) || len(r.pending.entries) != maxPending {
+		t.Fatalf("%d records are pending, and the error is %v", len(r.pending.entries), err)
 	}
 	if err := r.run(5, records); err != nil || len(r.written) != len(records) {
 		t.Fatalf("%d records are written, and the error is %v", len(r.written), err)
@@ -278,7 +278,7 @@ func TestTaskThatLostItsPartitionsWritesNothing(t *testing.T) {
 func TestSlowPutYieldsAndContinues(t *testing.T) {
 	var r *rig
 	r = newRig(t, func(string) error {
-		r.now = r.now.Add(turn / 2)
+		r.now = r.now.Add(turnLength / 2)
 		return nil
 	})
 	records := r.records("a=1 b=2 c=3")
@@ -314,7 +314,7 @@ func TestDeliverFromFlushContinuesAfterAPut(t *testing.T) {
 	r.want("written", r.written, "a=1")
 }
 
-func TestSuccessorWritesOnlyWhatWasHeld(t *testing.T) {
+func TestSuccessorWritesOnlyWhatWasPending(t *testing.T) {
 	r := newRig(t, refuseBad)
 	r.deliver(1, "a=1 b=bad c=3 b=4 d=5")
 	committed := r.committable()
@@ -333,8 +333,8 @@ func TestSuccessorWritesOnlyWhatWasHeld(t *testing.T) {
 		r.reopen(r.Config)
 		r.Inherit(partition, client.OffsetAndMetadata{Offset: c.offset, Metadata: committed.Metadata}, c.topicID)
 		for offset := c.offset; offset < 7; offset++ {
-			if got := r.IsInherited(&client.Record{Topic: "t", Offset: offset}); got != slices.Contains(c.done, offset) {
-				t.Errorf("%s: IsInherited(%d) is %v", name, offset, got)
+			if got := r.IsSettledByEarlierOwner(&client.Record{Topic: "t", Offset: offset}); got != slices.Contains(c.done, offset) {
+				t.Errorf("%s: IsSettledByEarlierOwner(%d) is %v", name, offset, got)
 			}
 		}
 	}
@@ -342,7 +342,7 @@ func TestSuccessorWritesOnlyWhatWasHeld(t *testing.T) {
 
 func TestLongListEndsBeforeTheFirstRecordThatItOmits(t *testing.T) {
 	long := remainder{end: 1 << 40}
-	for i := range int64(maxHeld) {
+	for i := range int64(maxPending) {
 		long.pending = append(long.pending, i*1000)
 	}
 	text := long.encode("id")

@@ -8,6 +8,19 @@ import (
 	"barnabas/connect"
 )
 
+// retryState is what the retries of pending records carry from one Put to the next.
+type retryState struct {
+	// passIncomplete is set from the start of a pass through the pending records until its end, which may be several
+	// turns later.
+	passIncomplete bool
+	// untriedBatchSize bounds a write of untried records. It doubles with each successful write in a pass, and
+	// returns to 1 after a refusal.
+	untriedBatchSize int
+	// countFrom is the time of the first attempt after the last failed Put or pause, and zero until that attempt.
+	// Only later time counts as retries.
+	countFrom time.Time
+}
+
 type keySet map[key]bool
 
 func (s keySet) hasAny(keys []key) bool {
@@ -20,105 +33,125 @@ func (s keySet) add(keys []key) {
 	}
 }
 
-// sweep is what the held records so far allow the later ones of their keys (invariant 2).
-type sweep struct {
-	// passable holds, for each key, the records that a later one may overtake now. closed holds the other keys.
-	passable map[key][]*entry
-	closed   keySet
+// keyOrder keeps the records of each key in order during a pass (invariant 2). It sums up the pending records that the
+// pass has seen so far in this call.
+//
+// Suppose that a refused record has had its required retries, and that all new records have its key. If they waited
+// for it, and it waited for a later write, nothing would ever be written. So the next record of the key is tried right
+// after such a record has failed again. If that next record is written, the earlier one is bad.
+type keyOrder struct {
+	// overtakable has, for each key, the records that a later one may overtake now.
+	overtakable map[key][]*entry
+	// waitingKeys has the keys of the records that may not be overtaken. Later records with such a key are not tried.
+	waitingKeys keySet
 }
 
 // earlier returns the records that an attempt of this one would overtake.
-func (s *sweep) earlier(e *entry) (entries []*entry) {
+func (order *keyOrder) earlier(e *entry) (entries []*entry) {
 	for _, k := range e.keys {
-		entries = append(entries, s.passable[k]...)
+		entries = append(entries, order.overtakable[k]...)
 	}
 	return entries
 }
 
-// note takes in the next record.
-func (s *sweep) note(e *entry, mayBePassed bool) {
+// note adds the next record of the pass, after its attempt if it has had one.
+func (order *keyOrder) note(e *entry, mayBeOvertaken bool) {
 	for _, k := range e.keys {
 		switch {
-		case e.released:
-			s.passable[k] = slices.DeleteFunc(s.passable[k], func(p *entry) bool { return p.released })
-		case mayBePassed:
-			s.passable[k] = append(s.passable[k], e)
+		case e.settled:
+			order.overtakable[k] = slices.DeleteFunc(order.overtakable[k], func(p *entry) bool { return p.settled })
+		case mayBeOvertaken:
+			order.overtakable[k] = append(order.overtakable[k], e)
 		default:
-			s.closed[k] = true
+			order.waitingKeys[k] = true
 		}
 	}
 }
 
-// retryHeld tries the held records that are due. A pass through them that the end of a turn or an error has
-// interrupted continues in the next call, so that the first ones do not starve the others.
-func (q *Queue) retryHeld(ctx context.Context) error {
-	if len(q.held) == 0 {
+// retryPending makes the probes that are due, and then a pass through the pending records. A pass that the end of a
+// turn or an error has interrupted continues in the next call, so that the first records do not starve the others
+// (invariant 8). A record that would overtake others is tried even after the end of the turn, because its attempt has
+// to follow theirs directly (invariant 2).
+func (q *Queue) retryPending(ctx context.Context) error {
+	if len(q.pending.entries) == 0 {
 		return nil
 	}
-	defer q.compact()
+	defer q.removeSettled()
 	if err := q.probeRuns(ctx); err != nil {
 		return err
 	}
-	q.inPass = true
+	q.retries.passIncomplete = true
 	complete := true
-	s := sweep{passable: map[key][]*entry{}, closed: keySet{}}
-	for i, e := range q.held {
-		if e.released {
+	order := keyOrder{overtakable: map[key][]*entry{}, waitingKeys: keySet{}}
+	for i, e := range q.pending.entries {
+		if e.settled {
 			continue
 		}
-		earlier := s.earlier(e)
-		open := !s.closed.hasAny(e.keys)
-		tried := open && !e.visited && q.isDue(e, earlier)
-		if tried && q.turnIsOver() && len(earlier) == 0 {
-			tried = false
+		earlier := order.earlier(e)
+		keysAllowAttempt := !order.waitingKeys.hasAny(e.keys)
+		tryNow := keysAllowAttempt && !e.triedInPass && q.isDue(e, earlier)
+		if tryNow && q.turnIsOver() && len(earlier) == 0 {
+			tryNow = false
 			complete = false
 		}
-		if tried {
-			if err := q.visit(ctx, &s, q.held[i:], earlier); err != nil {
+		if tryNow {
+			if err := q.tryInPass(ctx, &order, q.pending.entries[i:], earlier); err != nil {
 				return err
 			}
-			e.visited = true
+			e.triedInPass = true
 		}
-		s.note(e, open && e.exhausted() && (tried || !e.repeatable()))
+		mayBeOvertaken := e.hasHadRequiredRetries() && (tryNow || !e.allowsRetry())
+		order.note(e, keysAllowAttempt && mayBeOvertaken)
 	}
 	if complete {
-		q.inPass = false
-		for _, e := range q.held {
-			e.visited = false
+		q.retries.passIncomplete = false
+		for _, e := range q.pending.entries {
+			e.triedInPass = false
 		}
 	}
-	return q.skipUnrepeatable(ctx)
+	return q.skipBadWithoutRetries(ctx)
 }
 
-// visit tries the first of some held records.
-func (q *Queue) visit(ctx context.Context, s *sweep, held, earlier []*entry) error {
-	e := held[0]
-	e.followsBad = q.bad.hasAny(e.keys, q.Now())
-	written, err := q.writeUntried(ctx, s, held)
+// tryInPass tries pending[0], together with later records if writeUntried can do that, and otherwise alone. earlier
+// has the records that it would overtake.
+func (q *Queue) tryInPass(ctx context.Context, order *keyOrder, pending, earlier []*entry) error {
+	e := pending[0]
+	e.followsBad = q.badKeys.hasAny(e.keys, q.Now())
+	written, err := q.writeUntried(ctx, order, pending)
 	if err != nil || written {
 		return err
 	}
 	if err := q.retry(ctx, e, earlier); err != nil {
 		return err
 	}
-	if e.followsBad && !e.released && !e.exhausted() { // The record before it has done the waiting for this retry.
+	// A record with a bad key is still pending here only if its refusal needs a later write. An earlier record of the
+	// key has already waited for a period of retries, so the one required retry needs no back-off.
+	if e.followsBad && !e.settled && !e.hasHadRequiredRetries() {
 		return q.retry(ctx, e, earlier)
 	}
 	return nil
 }
 
-// isDue reports whether to try a record now. One that overtakes others follows the schedule of the first of them.
+// isDue reports whether to try a record now. earlier has the records that it would overtake. An untried record is due
+// unless its topic has a long run. A refused one that allows a retry is due after its back-off, and in one more case.
+//
+// A record that allows a retry is in earlier only if it has just been retried. That is the only moment at which it may
+// be overtaken (invariant 2), so this record is then due, whatever its own back-off says. A record that allows no retry
+// is in earlier in every pass. If that counted too, this record would be tried in each Put, without any back-off.
 func (q *Queue) isDue(e *entry, earlier []*entry) bool {
 	if e.refusal == nil {
-		return !q.overLimit(e.record.Topic)
+		return !q.hasLongRun(e.record.Topic)
 	}
-	return e.repeatable() && (!q.Now().Before(e.due) || slices.ContainsFunc(earlier, (*entry).repeatable))
+	return e.allowsRetry() && (!q.Now().Before(e.due) || slices.ContainsFunc(earlier, (*entry).allowsRetry))
 }
 
-// writeUntried writes the first of some held records together with later ones, if they have only waited. Otherwise a
-// key that has once fallen behind would never catch up with a slow target. It reports whether they are written.
-func (q *Queue) writeUntried(ctx context.Context, s *sweep, held []*entry) (written bool, err error) {
-	entries := q.untriedBatch(s, held)
+// writeUntried writes pending[0] together with later records, if all of them are untried, and reports whether they are
+// written.
+//
+// Suppose that thousands of records have waited behind one key, and that the target is slow. If they were written one
+// by one, new records of the key could arrive faster than the old ones leave, and the key would never catch up.
+func (q *Queue) writeUntried(ctx context.Context, order *keyOrder, pending []*entry) (written bool, err error) {
+	entries := q.untriedBatch(order, pending)
 	if len(entries) < 2 {
 		return false, nil
 	}
@@ -126,35 +159,38 @@ func (q *Queue) writeUntried(ctx context.Context, s *sweep, held []*entry) (writ
 	for i, e := range entries {
 		records[i] = e.record
 	}
-	refusal, err := q.write(ctx, held[0].target, records)
+	refusal, err := q.write(ctx, pending[0].target, records)
 	if err != nil {
 		return false, err
 	}
 	if refusal != nil {
-		q.untriedSize = 1
+		q.retries.untriedBatchSize = 1
 		return false, nil
 	}
 	for _, e := range entries {
-		q.release(e)
+		q.settle(e)
 	}
-	q.growUntriedSize()
+	q.growUntriedBatch()
 	return true, nil
 }
 
-func (q *Queue) growUntriedSize() { q.untriedSize = min(2*q.untriedSize, maxHeld) }
+func (q *Queue) growUntriedBatch() {
+	q.retries.untriedBatchSize = min(2*q.retries.untriedBatchSize, maxPending)
+}
 
-// untriedBatch returns the records, from the first on, that one write may have. They are from one call of Deliver.
-func (q *Queue) untriedBatch(s *sweep, held []*entry) (entries []*entry) {
+// untriedBatch returns the untried records, beginning with pending[0], that one write may have. They are from one call
+// of Deliver, as Target.Write requires, and none of them overtakes a record with its key.
+func (q *Queue) untriedBatch(order *keyOrder, pending []*entry) (entries []*entry) {
 	leftOut := keySet{}
-	for i, e := range held {
-		if e.call != held[0].call || len(entries) == q.untriedSize {
+	for i, e := range pending {
+		if e.call != pending[0].call || len(entries) == q.retries.untriedBatchSize {
 			break
 		}
-		if e.released {
+		if e.settled {
 			continue
 		}
-		onlyWaits := e.refusal == nil && !q.bad.hasAny(e.keys, q.Now()) && !q.overLimit(e.record.Topic)
-		hasFreeKeys := !s.closed.hasAny(e.keys) && !leftOut.hasAny(e.keys) && len(s.earlier(e)) == 0
+		onlyWaits := e.refusal == nil && !q.badKeys.hasAny(e.keys, q.Now()) && !q.hasLongRun(e.record.Topic)
+		hasFreeKeys := !order.waitingKeys.hasAny(e.keys) && !leftOut.hasAny(e.keys) && len(order.earlier(e)) == 0
 		switch {
 		case onlyWaits && hasFreeKeys:
 			entries = append(entries, e)
@@ -167,9 +203,15 @@ func (q *Queue) untriedBatch(s *sweep, held []*entry) (entries []*entry) {
 	return entries
 }
 
-// retry tries a held record. If it is written, the earlier ones of its key are bad (invariant 2).
+// retry tries one pending record. If it is written, the earlier ones of its keys are skipped at once, because writing
+// them afterwards would break the order of the key (invariant 2). That also holds for an unconfirmed write, such as a
+// delete that has found nothing, although such a write does not show that the target works.
+//
+// An Ordered target stores the offset of what it writes. After a crash right behind this write, the task would resume
+// beyond the earlier records, and they would be lost without a dead letter. So for such a target they are reported
+// before the attempt.
 func (q *Queue) retry(ctx context.Context, e *entry, earlier []*entry) error {
-	if e.target.Ordered { // The write would store an offset beyond them.
+	if e.target.Ordered { // The write would store an offset beyond the earlier records.
 		for _, overtaken := range earlier {
 			if err := q.report(ctx, overtaken); err != nil {
 				return err
@@ -182,39 +224,41 @@ func (q *Queue) retry(ctx context.Context, e *entry, earlier []*entry) error {
 		return err
 	}
 	if refusal != nil {
-		q.untriedSize = 1
-		err := q.noteRefusal(ctx, e, refusal)
-		for _, before := range earlier { // Their back-off has grown, and must not stretch this record's retries.
+		q.retries.untriedBatchSize = 1
+		err := q.handlePendingRefusal(ctx, e, refusal)
+		// This record can be retried only right after the earlier ones. Their back-off has grown, and must not stretch
+		// its retries.
+		for _, before := range earlier {
 			before.due = earliest(before.due, e.due)
 		}
 		return err
 	}
 	for _, overtaken := range earlier {
-		if overtaken.released {
+		if overtaken.settled {
 			continue
 		}
-		if err := q.skipHeld(ctx, overtaken); err != nil {
-			return err // The record stays held, so it is written again after them.
+		if err := q.skipPending(ctx, overtaken); err != nil {
+			return err // The written record stays pending, so it is written again after the earlier ones.
 		}
 	}
-	q.releaseWritten(e)
-	q.growUntriedSize()
+	q.settleWritten(e)
+	q.growUntriedBatch()
 	if endsRun {
-		q.hasten(e.record.Topic)
+		q.makeDue(e.record.Topic)
 	}
 	return nil
 }
 
-// hasten makes the held records of a topic due, so that new ones do not overtake them after an outage.
-func (q *Queue) hasten(topic string) {
-	for _, e := range q.held {
+// makeDue makes the pending records of a topic due, so that new records do not overtake them after an outage.
+func (q *Queue) makeDue(topic string) {
+	for _, e := range q.pending.entries {
 		if e.record.Topic == topic {
 			e.due = time.Time{}
 		}
 	}
 }
 
-// NextRetry returns when Put should be called for the held records. It returns false if no time would change anything.
+// NextRetry returns when Put should be called for the pending records. It returns false if no time would change anything.
 func (q *Queue) NextRetry() (next time.Time, found bool) {
 	for _, topic := range q.longRuns() {
 		at := q.runs[topic].nextProbe
@@ -223,14 +267,19 @@ func (q *Queue) NextRetry() (next time.Time, found bool) {
 			found = true
 		}
 	}
-	closed := keySet{}
-	for _, e := range q.held {
-		first := !closed.hasAny(e.keys)
-		if first && !e.repeatable() {
+	waitingKeys := keySet{}
+	for _, e := range q.pending.entries {
+		firstOfItsKeys := !waitingKeys.hasAny(e.keys)
+		if firstOfItsKeys && !e.allowsRetry() {
 			continue
 		}
-		closed.add(e.keys)
-		if first && (e.refusal != nil || !q.overLimit(e.record.Topic)) && (!found || e.due.Before(next)) {
+		waitingKeys.add(e.keys)
+		if !firstOfItsKeys {
+			continue
+		}
+		waitsBehindRun := e.refusal == nil && q.hasLongRun(e.record.Topic)
+		isEarliest := !found || e.due.Before(next)
+		if !waitsBehindRun && isEarliest {
 			next = e.due
 			found = true
 		}

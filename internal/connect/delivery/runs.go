@@ -10,10 +10,11 @@ import (
 )
 
 const (
-	// doubtfulRun is the number of refusals in a row from which earlier writes no longer show that a target works.
-	// Suppose that a table lacks the partition for a new day. Around midnight some rows are written between the
-	// refused ones, and then none. Those refused ones must wait like the rest.
-	doubtfulRun = 3
+	// runLengthThatStopsSkips is the number of refusals in a row from which earlier writes no longer show that a
+	// target works. While a topic has such a run, isBad is false for its records that need a later write, even if they
+	// have had one. Suppose that a table lacks the partition for a new day. Around midnight some rows are written
+	// between the refused ones, and then none. Those refused ones must wait like the rest.
+	runLengthThatStopsSkips = 3
 	// probesAtOnce is how many later records a long run tries in one round.
 	probesAtOnce = 16
 	// The gap between two rounds doubles from firstProbeGap, because the next poll may bring records that end the run.
@@ -22,19 +23,24 @@ const (
 	steadyProbeGap = time.Second
 )
 
-// run describes the held records of a topic that were refused since its last write. It is long if there are
+// run describes the pending records of a topic that were refused since its last write. It is long if there are
 // more of them than the limit.
 type run struct {
+	// length counts distinct records. A further refusal of a record adds nothing, and neither does a refused probe.
 	length int
-	// behind and behindBytes count the records that were held without an attempt while it was long.
-	behind, behindBytes int
-	// probedBehind is the value of behind at the last round of probes, and probedSince the first round with that value.
-	probedBehind int
-	probedSince  time.Time
-	nextProbe    time.Time
-	probeGap     time.Duration // before nextProbe
-	// hopeless is set while the last round has had no success, and steadyProbeGap has brought nothing new to try.
-	hopeless bool
+	// addedRecords and addedBytes count the records that have become pending behind the run, without an attempt,
+	// while it was long. They never decrease.
+	addedRecords, addedBytes int
+	// addedAtLastRound is the value of addedRecords at the last round of probes. noneAddedSince is the time of the
+	// first round that saw this value, so no round since then has found a new record to probe.
+	addedAtLastRound int
+	noneAddedSince   time.Time
+	// nextProbe is the time of the next round, and probeGap the wait from the last round until then.
+	nextProbe time.Time
+	probeGap  time.Duration
+	// probingFailed is set if the last round of probes has not ended the run, and the rounds have found no new record
+	// behind it for steadyProbeGap. A new record clears it.
+	probingFailed bool
 }
 
 func (q *Queue) runLength(topic string) int {
@@ -44,8 +50,10 @@ func (q *Queue) runLength(topic string) int {
 	return 0
 }
 
-func (q *Queue) overLimit(topic string) bool {
-	if q.Limit.Count == 0 { // Only refusals that are waited out count then.
+// hasLongRun reports whether a topic's run has more records than the limit.
+func (q *Queue) hasLongRun(topic string) bool {
+	// With a limit of zero, only refusals that look like an outage join a run, and the default limit applies to them.
+	if q.Limit.Count == 0 {
 		return q.runLength(topic) > DefaultLimit.Count
 	}
 	return q.runLength(topic) > q.Limit.Count
@@ -54,7 +62,7 @@ func (q *Queue) overLimit(topic string) bool {
 // longRuns returns the topics, sorted, whose runs are long.
 func (q *Queue) longRuns() (topics []string) {
 	for topic := range q.runs {
-		if q.overLimit(topic) {
+		if q.hasLongRun(topic) {
 			topics = append(topics, topic)
 		}
 	}
@@ -62,9 +70,11 @@ func (q *Queue) longRuns() (topics []string) {
 	return topics
 }
 
-// joinRun counts a record that has just been refused.
+// joinRun adds a record that has just been refused to the run of its topic. A record that has had a later write joins
+// no further run.
 func (q *Queue) joinRun(e *entry) {
-	if e.inRun || e.witnessed || (q.Limit.Count == 0 && !e.waits()) {
+	countsInRun := q.Limit.Count != 0 || e.looksLikeOutage()
+	if e.inRun || e.laterWriteSucceeded || !countsInRun {
 		return
 	}
 	if q.runs[e.record.Topic] == nil {
@@ -86,19 +96,19 @@ func (q *Queue) leaveRun(e *entry) {
 	}
 }
 
-func (q *Queue) noteHeldBehindRun(e *entry) {
-	if q.overLimit(e.record.Topic) {
+func (q *Queue) countBehindRun(e *entry) {
+	if q.hasLongRun(e.record.Topic) {
 		r := q.runs[e.record.Topic]
-		r.behind++
-		r.behindBytes += e.size
-		r.hopeless = false
-		q.behindRuns[e.record.Topic] = true
+		r.addedRecords++
+		r.addedBytes += e.size
+		r.probingFailed = false
+		q.hasUntriedBehindRun[e.record.Topic] = true
 	}
 }
 
 // noteWritten takes a write as evidence that the target works for the topics of its records.
 func (q *Queue) noteWritten(records []connect.Record) {
-	if len(q.runs) == 0 && len(q.behindRuns) == 0 && len(q.unconfirmed) == 0 {
+	if len(q.runs) == 0 && len(q.hasUntriedBehindRun) == 0 && len(q.unconfirmed) == 0 {
 		return
 	}
 	for i := range records {
@@ -107,56 +117,65 @@ func (q *Queue) noteWritten(records []connect.Record) {
 		if q.runs[topic] != nil {
 			q.endRun(topic)
 		}
-		if q.behindRuns[topic] {
-			q.notePassed(topic)
+		if q.hasUntriedBehindRun[topic] {
+			q.markUntriedOvertaken(topic)
 		}
 	}
-	q.othersAdvance = len(q.longRuns()) > 0
+	q.otherTopicWritten = len(q.longRuns()) > 0
 }
 
-// endRun follows a write for the topic. The cause of the refusals may have passed just now, so retries count from here.
+// endRun notes a later write for all records of a topic's run.
+//
+// Suppose that the target was broken for longer than the retries, and has just been repaired. The records of the run
+// have had their required retries, and would be bad at their next refusal, though they have had no time with a working
+// target. So their retries start again, if they needed this write or the run was long.
 func (q *Queue) endRun(topic string) {
-	wasLong := q.overLimit(topic)
-	for _, e := range q.held {
+	wasLong := q.hasLongRun(topic)
+	for _, e := range q.pending.entries {
 		if !e.inRun || e.record.Topic != topic {
 			continue
 		}
 		q.leaveRun(e)
-		e.witnessed = true
-		if wasLong || q.needsWitness(e, e.refusal) {
+		e.laterWriteSucceeded = true
+		if wasLong || q.needsLaterWrite(e, e.refusal) {
 			e.restartRetries(q.Now())
 		}
 	}
 }
 
-// notePassed follows a write for a topic whose records have waited behind a long run. A few good records could
-// not be witnesses for thousands of bad ones if each had to be refused first.
-func (q *Queue) notePassed(topic string) {
-	delete(q.behindRuns, topic)
-	for _, e := range q.held {
-		if e.refusal == nil && !e.passed && e.record.Topic == topic {
-			e.passed = true
+// markUntriedOvertaken notes a successful write for a topic whose records have waited behind a long run, and starts
+// the retries of the untried ones again.
+//
+// Suppose that thousands of bad records are followed by a few good ones. Probes write the good ones while most of the
+// bad ones are still untried. If a write counted only for records that were refused before it, no good record would be
+// left to be the later write for the rest.
+func (q *Queue) markUntriedOvertaken(topic string) {
+	delete(q.hasUntriedBehindRun, topic)
+	for _, e := range q.pending.entries {
+		if e.refusal == nil && !e.overtakenWhileUntried && e.record.Topic == topic {
+			e.overtakenWhileUntried = true
 			e.restartRetries(q.Now())
 		}
 	}
 }
 
-// runsWithoutRoom returns the topics whose long runs need no further records to try.
-func (q *Queue) runsWithoutRoom() []string {
+// longRunsToPause returns the topics with a long run of which more records would be of no use: probes are not allowed,
+// or the records behind the run already take half of the queue's capacity.
+func (q *Queue) longRunsToPause() []string {
 	return slices.DeleteFunc(q.longRuns(), func(topic string) bool {
 		r := q.runs[topic]
-		return q.mayProbe() && r.behind < maxHeld/2 && r.behindBytes < maxHeldBytes/2
+		return q.mayProbe() && r.addedRecords < maxPending/2 && r.addedBytes < maxPendingBytes/2
 	})
 }
 
-// originsOf returns the Kafka topics of the held records that have one of these topics after their transforms.
+// originsOf returns the Kafka topics of the pending records that have one of these topics after their transforms.
 func (q *Queue) originsOf(topics []string) (origins []string) {
 	if len(topics) == 0 {
 		return nil
 	}
-	for _, e := range q.held {
+	for _, e := range q.pending.entries {
 		origin := e.record.Origin.Topic
-		if !e.released && slices.Contains(topics, e.record.Topic) && !slices.Contains(origins, origin) {
+		if !e.settled && slices.Contains(topics, e.record.Topic) && !slices.Contains(origins, origin) {
 			origins = append(origins, origin)
 		}
 	}
@@ -168,7 +187,7 @@ func (q *Queue) mayProbe() bool { return !q.Limit.IsSet || q.Limit.Count == 0 }
 
 // firstOfRun returns the oldest record of a topic's run, which must exist.
 func (q *Queue) firstOfRun(topic string) *entry {
-	return q.held[slices.IndexFunc(q.held, func(e *entry) bool { return e.inRun && e.record.Topic == topic })]
+	return q.pending.entries[slices.IndexFunc(q.pending.entries, func(e *entry) bool { return e.inRun && e.record.Topic == topic })]
 }
 
 // probeRuns makes the rounds of probes that are due (invariant 7).
@@ -186,11 +205,11 @@ func (q *Queue) probeRuns(ctx context.Context) error {
 		if err := q.probe(ctx, topic); err != nil {
 			return err
 		}
-		if r.probedSince.IsZero() || r.behind != r.probedBehind {
-			r.probedBehind = r.behind
-			r.probedSince = q.Now()
+		if r.noneAddedSince.IsZero() || r.addedRecords != r.addedAtLastRound {
+			r.addedAtLastRound = r.addedRecords
+			r.noneAddedSince = q.Now()
 		}
-		r.hopeless = q.Now().Sub(r.probedSince) >= steadyProbeGap
+		r.probingFailed = q.Now().Sub(r.noneAddedSince) >= steadyProbeGap
 		r.probeGap = min(max(2*r.probeGap, firstProbeGap), longestGap)
 		r.nextProbe = q.Now().Add(r.probeGap)
 		if err := q.checkRun(topic); err != nil {
@@ -200,9 +219,11 @@ func (q *Queue) probeRuns(ctx context.Context) error {
 	return nil
 }
 
-// probe tries some of the records behind a long run, from the newest back in even steps, until one is written.
+// probe tries some of the records behind a long run, from the newest back in even steps, until a write ends the run or
+// the turn is over. A probe only tests the target, so its refusal is discarded, even a certain one. The record stays
+// untried, and a pass tries it once the run is not long any more.
 func (q *Queue) probe(ctx context.Context, topic string) error {
-	candidates := q.untriedWithFreeKeys(topic)
+	candidates := q.probeCandidates(topic)
 	step := (len(candidates) + probesAtOnce - 1) / probesAtOnce
 	for i := len(candidates) - 1; i >= 0 && !q.turnIsOver(); i -= step {
 		e := candidates[i]
@@ -214,43 +235,52 @@ func (q *Queue) probe(ctx context.Context, topic string) error {
 			e.probed = true
 			continue
 		}
-		q.releaseWritten(e)
+		q.settleWritten(e)
 		if q.runs[topic] != nil { // The write is unconfirmed.
 			continue
 		}
-		q.hasten(topic)
+		q.makeDue(topic)
 		return nil
 	}
 	return nil
 }
 
-// untriedWithFreeKeys returns the held records of a topic that have had no attempt, and share no key with an earlier one.
-func (q *Queue) untriedWithFreeKeys(topic string) (free []*entry) {
+// probeCandidates returns the untried records of a topic that have had no probe, and share no key with an earlier
+// pending record.
+func (q *Queue) probeCandidates(topic string) (candidates []*entry) {
 	taken := keySet{}
-	for _, e := range q.held {
-		if e.released {
+	for _, e := range q.pending.entries {
+		if e.settled {
 			continue
 		}
-		if e.refusal == nil && !e.probed && e.record.Topic == topic && !taken.hasAny(e.keys) {
-			free = append(free, e)
+		awaitsProbe := e.refusal == nil && !e.probed
+		if awaitsProbe && e.record.Topic == topic && !taken.hasAny(e.keys) {
+			candidates = append(candidates, e)
 		}
 		taken.add(e.keys)
 	}
-	return free
+	return candidates
 }
 
 // checkRun fails the task if a long run can neither end nor be skipped (invariant 7).
+//
+// Suppose that a table lacks a column. No record is written, so none becomes bad, and the task would retry for ever
+// while it appears to run. The oldest record of the run decides. The task fails if that record has had its required
+// retries, needs a later write and has a refusal that does not look like an outage, and if probes are not allowed or
+// have failed.
 func (q *Queue) checkRun(topic string) error {
-	if !q.overLimit(topic) {
+	if !q.hasLongRun(topic) {
 		return nil
 	}
 	e := q.firstOfRun(topic)
-	mayEnd := e.waits() || !e.exhausted() || !q.needsWitness(e, e.refusal)
-	if mayEnd || (q.mayProbe() && !q.runs[topic].hopeless) {
+	keepWaiting := e.looksLikeOutage() || !e.hasHadRequiredRetries() || !q.needsLaterWrite(e, e.refusal)
+	stillProbing := q.mayProbe() && !q.runs[topic].probingFailed
+	if keepWaiting || stillProbing {
 		return nil
 	}
-	if q.othersAdvance && e.repeatable() { // Those topics may hold what the records lack, such as their parent rows.
-		q.othersAdvance = false
+	// The topics that are still being written may have what the refused records lack, such as their parent rows.
+	if q.otherTopicWritten && e.allowsRetry() {
+		q.otherTopicWritten = false
 		e.restartRetries(q.Now())
 		return nil
 	}

@@ -14,9 +14,10 @@ type search struct {
 	first *client.Record
 	// cuts holds the sizes of the attempts to come, each counted from the first unfinished record. The last is the smallest.
 	cuts []int
-	// named is the record that the target has named in the certain refusal verdict. It needs no attempt of its own.
-	named   *client.Record
-	verdict *connect.Refusal
+	// named is the record that the target has named in a certain refusal of several records, and namedRefusal is that
+	// refusal. The record needs no attempt of its own.
+	named        *client.Record
+	namedRefusal *connect.Refusal
 }
 
 // size returns how many of the unfinished records the next attempt has.
@@ -35,7 +36,8 @@ func (s *search) advance(finished int) {
 	s.cuts = slices.DeleteFunc(s.cuts, func(size int) bool { return size <= 0 })
 }
 
-// split takes the refusal of several records. It sets the record that the target has named apart, or else halves them.
+// split plans the next attempts after a refusal of several records. If the target has named a record, the records
+// before it are tried first, and then that record alone. Otherwise the first half is tried.
 func (s *search) split(batch []connect.Record, refusal *connect.Refusal) {
 	at := slices.IndexFunc(batch, func(r connect.Record) bool { return refusal.Record != nil && r.Origin == refusal.Record.Origin })
 	if at < 0 {
@@ -48,14 +50,14 @@ func (s *search) split(batch []connect.Record, refusal *connect.Refusal) {
 	}
 	if refusal.Certain {
 		s.named = batch[at].Origin
-		s.verdict = refusal
+		s.namedRefusal = refusal
 	}
 }
 
 // knownRefusal returns the certain refusal of a batch that has only the named record, or nil.
 func (s *search) knownRefusal(batch []connect.Record) *connect.Refusal {
 	if len(batch) == 1 && batch[0].Origin == s.named {
-		return s.verdict
+		return s.namedRefusal
 	}
 	return nil
 }

@@ -15,8 +15,8 @@ var rabbitMQFaults = []fault{
 		name:      "acknowledgement_covers_a_gap",
 		invariant: rabbitMQDir + " 1",
 		file:      rabbitMQDir + "/acknowledger.go",
-		is:        `case v.tag <= through:`,
-		becomes:   `case v.tag <= through || PLANTED:`,
+		is:        `case d.tag <= through:`,
+		becomes:   `case d.tag <= through || PLANTED:`,
 		test:      "TestDeferredMessageStaysInItsQueueAndBlocksNoOther",
 	},
 	{

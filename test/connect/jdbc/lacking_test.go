@@ -30,7 +30,7 @@ func TestTableThatRefusesEveryRecordMakesNoneBad(t *testing.T) {
 		for lastColumn, remedy := range tables {
 			for _, mode := range []string{"insert", "upsert"} {
 				d.sql("DROP TABLE IF EXISTS t; CREATE TABLE t (id int PRIMARY KEY, name text, " + lastColumn)
-				s, wait := d.openPatient("insert.mode="+mode, "pk.mode=record_key")
+				s, wait := d.openWithRetries("insert.mode="+mode, "pk.mode=record_key")
 				s.put(item(1, "a"), item(2, "b"))
 				for range 15 { // longer than the retries
 					wait()

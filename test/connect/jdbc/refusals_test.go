@@ -9,8 +9,8 @@ import (
 	"barnabas/internal/connect/connectors/connectortest"
 )
 
-// openPatient opens a tolerant sink with the default retries. wait lets one backoff pass.
-func (d db) openPatient(settings ...string) (s *sink, wait func()) {
+// openWithRetries opens a tolerant sink with the default retries. wait lets one backoff pass.
+func (d db) openWithRetries(settings ...string) (s *sink, wait func()) {
 	now := time.Unix(0, 0)
 	worker := &connectortest.Sink{Now: func() time.Time { return now }}
 	worker.Tolerate = true
@@ -42,7 +42,7 @@ func TestRefusalThatDependsOnTheDatabaseIsRepeated(t *testing.T) {
 					continue
 				}
 				d.sql(named("DROP TABLE IF EXISTS t@; DROP TABLE IF EXISTS p@;" + d.either("DROP FUNCTION IF EXISTS f;", "") + c.before))
-				s, wait := d.openPatient(named("table.name.format=t@"), "insert.mode="+mode, "pk.mode=record_key")
+				s, wait := d.openWithRetries(named("table.name.format=t@"), "insert.mode="+mode, "pk.mode=record_key")
 				s.put(item(1, "a"), item(7, "late"), item(2, "b"))
 				wait()
 				d.sql(named(c.remedy))
@@ -60,7 +60,7 @@ func TestRefusalOfTheRecordItselfIsNotRepeated(t *testing.T) {
 	onEach(t, func(d db) {
 		for _, c := range []struct{ key, mode string }{{"PRIMARY KEY", "none"}, {"UNIQUE", "record_key"}, {"UNIQUE", "none"}} {
 			d.sql("DROP TABLE IF EXISTS t; CREATE TABLE t (id int, name varchar(3) NOT NULL CHECK (name <> 'no'), CONSTRAINT k " + c.key + " (id))")
-			s, _ := d.openPatient("pk.mode=" + c.mode)
+			s, _ := d.openWithRetries("pk.mode=" + c.mode)
 			s.put(item(1, "a"), item(1, "b"), item(2, nil), item(3, "no"), item(4, "long"))
 			if len(s.worker.Rejected) != 4 || s.worker.Holds() {
 				d.Errorf("%s: rejected %v", c.key, causes(s))

@@ -83,7 +83,7 @@ func (s *Sink) Start(partition client.TopicPartition) int64 {
 	return s.atOpen[partition].Offset
 }
 
-// Put makes the retries of held records that are due, calls Put, and then Flush if the sink has asked for it or has failed
+// Put makes the retries of pending records that are due, calls Put, and then Flush if the sink has asked for it or has failed
 // after Deliver finished some records.
 func (s *Sink) Put(ctx context.Context, sink connect.Sink, records ...connect.Record) error {
 	s.queue.Tolerant = s.Tolerate
@@ -112,7 +112,7 @@ func (s *Sink) Put(ctx context.Context, sink connect.Sink, records ...connect.Re
 
 // Holds reports whether a refused record waits for a retry or for a later write.
 func (s *Sink) Holds() bool {
-	_, cause := s.queue.Waiting()
+	_, cause := s.queue.WaitReason()
 	return cause != nil
 }
 

@@ -15,15 +15,16 @@ import (
 
 // The lanes write ahead of the worker, so only the records whose refusal may be the index's fault go through
 // connect.SinkTask.Deliver, with the later ones for their documents. Deliver gets a stand-in for each, and the
-// action stays here. A stand-in without an action, a witness, reports that the lanes have written a later record.
+// action stays here. The worker does not see the writes of the lanes, but may need a later write to find a record bad.
+// So a stand-in without an action, whose write always succeeds, reports that the lanes have written a later record.
 
 // refusalRetries is how often such a record is sent again, after waits of 1, 2 and 4 seconds.
 const refusalRetries = 3
 
 func refusalBackoff(n int) time.Duration { return time.Second << min(n-1, 4) }
 
-// witnessOffset is the offset of a witness.
-const witnessOffset = -1
+// laterWriteOffset is the offset of a stand-in that has no action and only reports a later write.
+const laterWriteOffset = -1
 
 type recordID struct {
 	client.TopicPartition
@@ -43,16 +44,16 @@ type doubts struct {
 	// standIns wait for Deliver.
 	standIns []connect.Record
 	// open holds the actions of the stand-ins that are neither written nor bad. A cause is a refusal that
-	// Deliver has not seen yet. The worker's limit on held records bounds it.
+	// Deliver has not seen yet. The worker's limit on pending records bounds it.
 	open map[recordID]refusal
 	// documents counts them by document.
 	documents map[uint32]int
-	// unwitnessed holds the sequence number of a target's last refusal, until a later action is accepted.
-	unwitnessed map[*target]int64
+	// lastRefused holds the sequence number of a target's last refusal, until a later action is accepted.
+	lastRefused map[*target]int64
 }
 
 func (s *sink) startDoubts() {
-	s.doubts = doubts{sender: bulk{cluster: s.cluster}, open: map[recordID]refusal{}, documents: map[uint32]int{}, unwitnessed: map[*target]int64{}}
+	s.doubts = doubts{sender: bulk{cluster: s.cluster}, open: map[recordID]refusal{}, documents: map[uint32]int{}, lastRefused: map[*target]int64{}}
 	s.doubts.target = connect.Target{Write: s.writeStandIn, Key: s.documentOf, Report: func(_ context.Context, r *connect.Record, _ error) error {
 		s.doubts.settle(r)
 		return nil
@@ -105,11 +106,11 @@ func (s *sink) sortFresh(ctx context.Context) error {
 				return err
 			}
 		} else {
-			if r.previous != d.unwitnessed[r.target] {
-				s.addWitness(r.target)
+			if r.previous != d.lastRefused[r.target] {
+				s.addLaterWriteStandIn(r.target)
 			}
 			d.add(r)
-			d.unwitnessed[r.target] = r.sequence
+			d.lastRefused[r.target] = r.sequence
 		}
 		d.fresh = d.fresh[1:]
 	}
@@ -118,12 +119,13 @@ func (s *sink) sortFresh(ctx context.Context) error {
 	return nil
 }
 
-// addWitness adds one if the cluster has accepted an action after the last refusal for the target.
-func (s *sink) addWitness(t *target) {
+// addLaterWriteStandIn adds a stand-in without an action if the cluster has accepted an action after the last refusal
+// for the target.
+func (s *sink) addLaterWriteStandIn(t *target) {
 	d := &s.doubts
-	if last, found := d.unwitnessed[t]; found && s.queues.lastAccepted(t) > last {
-		delete(d.unwitnessed, t)
-		d.standIns = append(d.standIns, connect.Record{Topic: t.topic, Origin: &client.Record{Offset: witnessOffset}})
+	if last, found := d.lastRefused[t]; found && s.queues.lastAccepted(t) > last {
+		delete(d.lastRefused, t)
+		d.standIns = append(d.standIns, connect.Record{Topic: t.topic, Origin: &client.Record{Offset: laterWriteOffset}})
 	}
 }
 
@@ -136,10 +138,10 @@ func (s *sink) deliverDoubts(ctx context.Context) error {
 		}
 	}
 	if len(d.open) == 0 {
-		clear(d.unwitnessed)
+		clear(d.lastRefused)
 	}
-	for t := range d.unwitnessed {
-		s.addWitness(t)
+	for t := range d.lastRefused {
+		s.addLaterWriteStandIn(t)
 	}
 	for len(d.standIns) > 0 {
 		if err := s.task.Deliver(ctx, &d.target, d.standIns[:1]); err != nil {
@@ -155,7 +157,7 @@ func (s *sink) deliverDoubts(ctx context.Context) error {
 func (s *sink) writeStandIn(ctx context.Context, one []connect.Record) error {
 	d := &s.doubts
 	record := &one[0]
-	if record.Origin.Offset == witnessOffset {
+	if record.Origin.Offset == laterWriteOffset {
 		return nil
 	}
 	id := idOf(record.Origin)
@@ -173,7 +175,7 @@ func (s *sink) writeStandIn(ctx context.Context, one []connect.Record) error {
 	case o.err != nil:
 		return o.err
 	case len(o.refused) > 0:
-		d.unwitnessed[held.target] = max(d.unwitnessed[held.target], held.sequence)
+		d.lastRefused[held.target] = max(d.lastRefused[held.target], held.sequence)
 		return o.refused[0].forWorker()
 	}
 	for _, c := range o.conflicts {

@@ -91,7 +91,7 @@ func (s *sink) target(topic string) (*target, error) {
 	t.quoted = jsonvalue.AppendString(nil, t.name)
 	t.invalid = checkName(t.name)
 	if len(s.targets) >= maxTargets {
-		maps.DeleteFunc(s.targets, func(_ string, old *target) bool { return s.doubts.unwitnessed[old] == 0 })
+		maps.DeleteFunc(s.targets, func(_ string, old *target) bool { return s.doubts.lastRefused[old] == 0 })
 	}
 	s.targets[t.topic] = t
 	return t, nil

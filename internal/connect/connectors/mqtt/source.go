@@ -57,7 +57,7 @@ func (c *connector) OpenSource(ctx context.Context, task connect.SourceTask) (co
 		return nil, err
 	}
 	s := &source{connector: c, task: task, conn: conn, reader: bufio.NewReaderSize(conn, 64<<10), session: connect.Position{"client_id": clientID}}
-	s.writer = startWriter(conn, s.patience())
+	s.writer = startWriter(conn, s.keepAliveInterval())
 	earlier, _ := task.Committed(s.session)["topics"].(string)
 	switch {
 	case c.cleanSession || c.qos == 0:
@@ -75,7 +75,9 @@ func (c *connector) OpenSource(ctx context.Context, task connect.SourceTask) (co
 	return s, nil
 }
 
-func (c *connector) patience() time.Duration { return time.Duration(c.keepAlive) * time.Second }
+func (c *connector) keepAliveInterval() time.Duration {
+	return time.Duration(c.keepAlive) * time.Second
+}
 
 // Poll implements connect.Source.
 func (s *source) Poll(ctx context.Context, batch connect.Batch) error {
@@ -96,7 +98,7 @@ func (s *source) poll(ctx context.Context, batch connect.Batch) error {
 	}
 	if _, err := s.reader.Peek(1); errors.Is(err, os.ErrDeadlineExceeded) {
 		s.silence += pollWait
-		if s.silence > s.patience()*3/2 {
+		if s.silence > s.keepAliveInterval()*3/2 {
 			return s.lost(errors.New("no response to pings within mqtt.keepalive.interval.seconds"))
 		}
 		return s.lost(s.writer.err())
@@ -107,7 +109,7 @@ func (s *source) poll(ctx context.Context, batch connect.Batch) error {
 	for n := 0; n < pollPackets && s.reader.Buffered() > 0; n++ {
 		// Adding the last record may have taken any time. The deadline is set before the context
 		// is checked, so that it cannot replace the one that ends the poll.
-		if err := s.conn.SetReadDeadline(time.Now().Add(s.patience())); err != nil || ctx.Err() != nil {
+		if err := s.conn.SetReadDeadline(time.Now().Add(s.keepAliveInterval())); err != nil || ctx.Err() != nil {
 			return s.lost(err)
 		}
 		packet, skipped, err := readPacket(s.reader, s.maxMessage)

@@ -15,7 +15,7 @@ import (
 const gapWait = 50 * time.Millisecond
 
 // acknowledger acknowledges and rejects the messages of one channel. The broker numbers them from 1 without gaps, so
-// one acknowledgement covers all up to the first that has no verdict. The worker may defer that of a skipped message
+// one acknowledgement covers all up to the first that has no disposition. The worker may defer that of a skipped message
 // for any time, so later ones are then acknowledged one by one.
 type acknowledger struct {
 	channel *amqp.Channel
@@ -28,13 +28,13 @@ type acknowledger struct {
 	// The worker has been given the messages up to the tag seen, and those in early. The prefetch bounds all three sets.
 	seen  uint64              // guarded by mu
 	early map[uint64]struct{} // guarded by mu
-	// outstanding holds those without a verdict, and verdicts those that the broker is yet to get.
-	outstanding map[uint64]struct{} // guarded by mu
-	verdicts    []verdict           // guarded by mu
+	// outstanding holds those without a disposition, and dispositions those that the broker is yet to get.
+	outstanding  map[uint64]struct{} // guarded by mu
+	dispositions []disposition       // guarded by mu
 }
 
-// verdict is what became of a message.
-type verdict struct {
+// disposition says whether a message is to be acknowledged or rejected.
+type disposition struct {
 	tag      uint64
 	consumer *consumer
 	rejected bool
@@ -61,15 +61,15 @@ func (a *acknowledger) expect(tag uint64) {
 	}
 }
 
-func (a *acknowledger) release(v verdict) {
+func (a *acknowledger) release(d disposition) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	delete(a.outstanding, v.tag)
-	a.verdicts = append(a.verdicts, v)
+	delete(a.outstanding, d.tag)
+	a.dispositions = append(a.dispositions, d)
 	chans.Wake(a.wake)
 }
 
-// progress returns the tag up to which all messages have a verdict.
+// progress returns the tag up to which all messages have a disposition.
 func (a *acknowledger) progress() (through uint64, outstanding int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -80,28 +80,28 @@ func (a *acknowledger) progress() (through uint64, outstanding int) {
 	return through, len(a.outstanding)
 }
 
-// take moves the verdicts to waiting, and sorts it.
-func (a *acknowledger) take(waiting []verdict) []verdict {
+// take moves the dispositions to waiting, and sorts it.
+func (a *acknowledger) take(waiting []disposition) []disposition {
 	a.mu.Lock()
-	waiting = append(waiting, a.verdicts...)
-	a.verdicts = a.verdicts[:0]
+	waiting = append(waiting, a.dispositions...)
+	a.dispositions = a.dispositions[:0]
 	a.mu.Unlock()
-	slices.SortFunc(waiting, func(v, w verdict) int { return cmp.Compare(v.tag, w.tag) })
+	slices.SortFunc(waiting, func(x, y disposition) int { return cmp.Compare(x.tag, y.tag) })
 	return waiting
 }
 
-// send sends sorted verdicts. One acknowledgement covers those up to through, so it follows the rejections.
-func (a *acknowledger) send(verdicts []verdict, through uint64) (err error) {
+// send sends sorted dispositions. One acknowledgement covers those up to through, so it follows the rejections.
+func (a *acknowledger) send(dispositions []disposition, through uint64) (err error) {
 	const requeue, multiple, single = false, true, false
 	var covered uint64
-	for _, v := range verdicts {
+	for _, d := range dispositions {
 		switch {
-		case v.rejected:
-			err = a.channel.Reject(v.tag, requeue)
-		case v.tag <= through:
-			covered = v.tag
+		case d.rejected:
+			err = a.channel.Reject(d.tag, requeue)
+		case d.tag <= through:
+			covered = d.tag
 		default:
-			err = a.channel.Ack(v.tag, single)
+			err = a.channel.Ack(d.tag, single)
 		}
 		if err != nil {
 			return err
@@ -113,12 +113,12 @@ func (a *acknowledger) send(verdicts []verdict, through uint64) (err error) {
 	return a.channel.Ack(covered, multiple)
 }
 
-// run sends the verdicts, each group after a call of prepare, also while the task is paused. After closing is closed, it
+// run sends the dispositions, each group after a call of prepare, also while the task is paused. After closing is closed, it
 // waits up to closeWait for the outstanding messages. A failed write closes the channel, which Poll reports.
-func (a *acknowledger) run(closing <-chan struct{}, prepare func([]verdict)) {
-	var waiting []verdict
+func (a *acknowledger) run(closing <-chan struct{}, prepare func([]disposition)) {
+	var waiting []disposition
 	var expired, gapEnds <-chan time.Time
-	// overdue is set once verdicts have waited for gapWait at the message after gap.
+	// overdue is set once dispositions have waited for gapWait at the message after gap.
 	var gap uint64
 	var overdue bool
 	for {
@@ -141,7 +141,7 @@ func (a *acknowledger) run(closing <-chan struct{}, prepare func([]verdict)) {
 			gapEnds = nil
 			overdue = false
 		}
-		due := slices.IndexFunc(waiting, func(v verdict) bool { return v.tag > through })
+		due := slices.IndexFunc(waiting, func(d disposition) bool { return d.tag > through })
 		if due < 0 || overdue || closing == nil {
 			due = len(waiting)
 		}

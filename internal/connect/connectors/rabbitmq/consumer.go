@@ -95,19 +95,19 @@ func (s *source) consume(c *consumer) error {
 }
 
 // prepare replaces the probing consumers that have done their job. It runs on the acknowledger's goroutine, before
-// the verdicts are sent. A consumer is replaced only while its prefetch is full, so no delivery to it is in flight.
-func (s *source) prepare(verdicts []verdict) {
-	for _, v := range verdicts {
-		c := v.consumer
-		c.proved = c.proved || v.proves
+// the dispositions are sent. A consumer is replaced only while its prefetch is full, so no delivery to it is in flight.
+func (s *source) prepare(dispositions []disposition) {
+	for _, d := range dispositions {
+		c := d.consumer
+		c.proved = c.proved || d.proves
 		if c.probing && c.proved && !c.kept && !c.replaced.Load() && c.held.Load() == int64(s.probePrefetch()) && !time.Now().Before(c.nextTry) && !chans.IsClosed(s.closing) {
 			if err := s.session.within(context.Background(), s.connectTimeout, func() error { return s.replace(c) }); err != nil {
 				s.inbox.push(arrival{end: fmt.Errorf("replacing the consumer of the queue %q: %w", c.queue, err)})
 			}
 		}
 	}
-	for _, v := range verdicts {
-		v.consumer.held.Add(-1)
+	for _, d := range dispositions {
+		d.consumer.held.Add(-1)
 	}
 }
 

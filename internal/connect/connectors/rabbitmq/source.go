@@ -111,10 +111,10 @@ func (s *source) add(batch connect.Batch, a arrival) error {
 	s.acknowledger.expect(tag)
 	done := func(where client.RecordMetadata) {
 		filtered := where.Topic == ""
-		s.acknowledger.release(verdict{tag: tag, consumer: from, proves: sound && !filtered})
+		s.acknowledger.release(disposition{tag: tag, consumer: from, proves: sound && !filtered})
 	}
 	return batch.AddOrSkip(record, from.queue, done, func(client.RecordMetadata) {
-		s.acknowledger.release(verdict{tag: tag, consumer: from, rejected: true})
+		s.acknowledger.release(disposition{tag: tag, consumer: from, rejected: true})
 	})
 }
 

@@ -83,7 +83,7 @@ func TestAcknowledgementStopsAtAMessageThatKafkaLacks(t *testing.T) {
 		a.expect(tag)
 	}
 	for _, step := range []struct{ inKafka, through uint64 }{{3, 0}, {1, 1}, {5, 1}, {2, 3}, {4, 5}} {
-		a.release(verdict{tag: step.inKafka})
+		a.release(disposition{tag: step.inKafka})
 		through, _ := a.progress()
 		equal(t, fmt.Sprint("after ", step.inKafka), through, step.through)
 	}

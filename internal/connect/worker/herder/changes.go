@@ -12,8 +12,8 @@ import (
 	"barnabas/internal/connect/worker/store"
 )
 
-// standalonePatience bounds how long a standalone worker delays a response for a connector's plan.
-const standalonePatience = 5 * time.Second
+// standalonePlanTimeout bounds how long a standalone worker delays a response for a connector's plan.
+const standalonePlanTimeout = 5 * time.Second
 
 func targetOf(state State) (store.Target, error) {
 	switch state {
@@ -100,7 +100,7 @@ func (w *worker) configure(ctx context.Context, name string, initial store.Targe
 // awaitPlan returns the number of tasks of a standalone worker's connector, which the response
 // lists. It stops waiting if the connector reports a failure.
 func (w *worker) awaitPlan(ctx context.Context, name string) int {
-	ctx, cancel := context.WithTimeout(ctx, standalonePatience)
+	ctx, cancel := context.WithTimeout(ctx, standalonePlanTimeout)
 	defer cancel()
 	for {
 		_, changed := w.watch()

@@ -11,9 +11,9 @@ import (
 	"barnabas/internal/connect/worker/store"
 )
 
-// fencingPatience is the back-off at which a task stops asking for a round of fencing, and
+// maxFencingBackoff is the back-off at which a task stops asking for a round of fencing, and
 // reports the failure in its status.
-const fencingPatience = time.Second
+const maxFencingBackoff = time.Second
 
 // awaitFencing returns when the config topic shows that the earlier generations of the job's
 // connector are fenced (invariant 6).
@@ -28,7 +28,7 @@ func (j *job) awaitFencing(ctx context.Context) error {
 		if c := j.w.configs.Snapshot().Connectors[name]; c != nil && c.Fenced() {
 			return nil
 		}
-		if backoff > fencingPatience {
+		if backoff > maxFencingBackoff {
 			return fmt.Errorf("the leader has not fenced the earlier tasks of connector %s: %v", name, failure)
 		}
 		failure = j.w.onLeader(ctx, func() error { return j.w.fence(ctx, name) }, peerRequest{method: http.MethodPut, connector: name, operation: "fence"})

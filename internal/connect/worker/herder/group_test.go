@@ -253,15 +253,15 @@ func TestWorkerDoesNotJoinJavaWorkers(t *testing.T) {
 		t.Errorf("Run: %v", err)
 	}
 	c.group.SessionTimeout = testwait.Limit
-	patient := c.launch()
+	waiting := c.launch()
 	testwait.Equal(c.t, "the refusal", "true", func() (refused string) {
-		if v, _ := patient.watch(); v.open {
-			c.must(patient.onLoop(func(l *loop) { refused = fmt.Sprint(!l.refusedSince.IsZero()) }))
+		if v, _ := waiting.watch(); v.open {
+			c.must(waiting.onLoop(func(l *loop) { refused = fmt.Sprint(!l.refusedSince.IsZero()) }))
 		}
 		return refused
 	})
 	c.must(java.Close(c.ctx, groupmember.Leave))
-	testwait.NoError(c.t, "the worker's health", patient.Health)
+	testwait.NoError(c.t, "the worker's health", waiting.Health)
 }
 
 func TestUnsuitableInternalTopicsAreRefused(t *testing.T) {

@@ -62,9 +62,9 @@ type assignment struct {
 	cancel     context.CancelFunc
 	partitions []client.TopicPartition
 	queue      *delivery.Queue
-	// heldTrace is what the status has shown of the held records since heldShown.
-	heldTrace string
-	heldShown time.Time
+	// pendingTrace is what the status has shown of the pending records since pendingShown.
+	pendingTrace string
+	pendingShown time.Time
 	// blocked holds the topics that are paused for the queue, while consumerPaused is not set.
 	blocked []string
 	// writing is set during a write of the queue, whose alterations count only if it succeeds.
@@ -215,9 +215,9 @@ func (s *sink) step() error {
 		t.report(Paused, "")
 	case s.retryCause != nil && !errors.Is(s.retryCause, delivery.ErrYield):
 		t.report(Running, RetryingPrefix+s.secrets.hide(s.retryCause.Error()))
-	case s.opened != nil && s.noteHeld():
+	case s.opened != nil && s.notePending():
 		s.noteRound()
-		t.report(Running, s.heldTrace)
+		t.report(Running, s.pendingTrace)
 	case (s.opened != nil && !s.lastPut.IsZero()) || (s.opened == nil && s.consumer.GroupMetadata().GenerationID > 0):
 		s.noteRound()
 		t.report(Running, "")
@@ -298,8 +298,8 @@ func (s *sink) deliver(paused bool) error {
 		return nil
 	}
 	var err error
-	due, held := s.nextRetry()
-	if s.unput != nil || (held && !s.now.Before(due)) || (!paused && s.now.Sub(s.lastPut) >= idlePut) {
+	due, hasRetry := s.nextRetry()
+	if s.unput != nil || (hasRetry && !s.now.Before(due)) || (!paused && s.now.Sub(s.lastPut) >= idlePut) {
 		err = s.put()
 	}
 	if err == nil && s.isFlushDue() {
@@ -357,17 +357,17 @@ func (s *sink) put() error {
 	if err := s.confirmBeforeCall(); err != nil {
 		return err
 	}
-	heldBefore := s.queue.Held()
+	pendingBefore := s.queue.Pending()
 	if err := s.queue.Put(s.openCtx, func() error { return s.opened.Put(s.openCtx, s.batch) }); err != nil {
 		progress := s.queue.Progress(s.batch)
 		s.advanced = s.advanced || advances(s.read, progress)
 		maps.Copy(s.read, progress)
 		return err
 	}
-	if _, cause := s.queue.Waiting(); cause == nil {
+	if _, cause := s.queue.WaitReason(); cause == nil {
 		clear(s.altered)
 	}
-	if len(s.batch) > max(0, s.queue.Held()-heldBefore) { // It has taken some that are not merely held.
+	if len(s.batch) > max(0, s.queue.Pending()-pendingBefore) { // It has taken some that are not merely pending.
 		s.owner.hasWritten = s.owner.hasWritten || !s.queue.IsUsed()
 		s.owner.watch.update((*progress).finish)
 	}

@@ -49,7 +49,7 @@ func (s *sink) take(records client.Records) error {
 		before := len(s.batch)
 		s.site.Topic = s.use(partition.Topic).name
 		for _, origin := range all {
-			if s.queue.IsInherited(origin) {
+			if s.queue.IsSettledByEarlierOwner(origin) {
 				continue
 			}
 			s.batch = append(s.batch, connect.Record{Topic: origin.Topic, Partition: &origin.Partition, Origin: origin})

@@ -49,7 +49,7 @@ func (s *sink) Confirm(ctx context.Context) error {
 	return connect.Retry(fmt.Errorf("the task does not write, because another may have its partitions: %w", err))
 }
 
-// nextRetry returns when the queue wants to write a held record again.
+// nextRetry returns when the queue wants to write a pending record again.
 func (s *sink) nextRetry() (due time.Time, found bool) {
 	if s.opened == nil || s.owner.paused.Load() {
 		return due, false
@@ -62,7 +62,7 @@ func (s *sink) pauseBlocked() error {
 	if s.opened == nil || s.consumerPaused {
 		return nil
 	}
-	blocked := s.queue.Blocked()
+	blocked := s.queue.TopicsToPause()
 	if slices.Equal(blocked, s.blocked) {
 		return nil
 	}
@@ -78,20 +78,20 @@ func (s *sink) pauseBlocked() error {
 	return errors.Join(s.consumer.Pause(paused...), s.consumer.Resume(others...))
 }
 
-// noteHeld reports whether the queue holds records, and prepares heldTrace. Where many records are refused, the
+// notePending reports whether the queue has pending records, and prepares pendingTrace. Where many records are refused, the
 // first of them changes all the time, so the trace and the log follow only once in stallRefresh.
-func (s *sink) noteHeld() bool {
-	text, cause := s.queue.Waiting()
+func (s *sink) notePending() bool {
+	text, cause := s.queue.WaitReason()
 	if cause == nil {
-		if s.now.Sub(s.heldShown) >= idlePut {
-			s.heldTrace = ""
+		if s.now.Sub(s.pendingShown) >= idlePut {
+			s.pendingTrace = ""
 		}
-		return s.heldTrace != ""
+		return s.pendingTrace != ""
 	}
 	trace := RetryingPrefix + text + ": " + s.secrets.hide(cause.Error())
-	if trace != s.heldTrace && (s.heldTrace == "" || s.now.Sub(s.heldShown) >= stallRefresh) {
-		s.heldTrace = trace
-		s.heldShown = s.now
+	if trace != s.pendingTrace && (s.pendingTrace == "" || s.now.Sub(s.pendingShown) >= stallRefresh) {
+		s.pendingTrace = trace
+		s.pendingShown = s.now
 		s.owner.log.Warn(text, "error", s.secrets.hide(cause.Error()))
 	}
 	return true
@@ -99,7 +99,7 @@ func (s *sink) noteHeld() bool {
 
 // noteUnfinished tells the task's progress whether the sink has records that are neither written nor skipped.
 func (s *sink) noteUnfinished() {
-	hasRecords := s.opened != nil && (len(s.batch) > 0 || s.queue.Held() > 0 || (s.uncommitted && s.retryCause != nil))
+	hasRecords := s.opened != nil && (len(s.batch) > 0 || s.queue.Pending() > 0 || (s.uncommitted && s.retryCause != nil))
 	if s.owner.paused.Load() {
 		hasRecords = false
 	}
@@ -162,7 +162,7 @@ func (h deliveryHost) Unread() delivery.Unread {
 		}
 		unread[p] = delivery.Span{From: position, To: position + lag}
 	}
-	for i := range h.batch { // These are polled, but the held records have their turn first.
+	for i := range h.batch { // These are polled, but the pending records have their turn first.
 		origin := h.batch[i].Origin
 		p := client.TopicPartition{Topic: origin.Topic, Partition: origin.Partition}
 		if span, found := unread[p]; found && origin.Offset < span.From {

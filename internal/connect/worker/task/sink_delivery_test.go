@@ -150,7 +150,7 @@ func TestToleranceIsSuggestedOnlyAfterAWrite(t *testing.T) {
 	}
 }
 
-func TestSuccessorOfASinkWritesOnlyItsHeldRecords(t *testing.T) {
+func TestSuccessorOfASinkWritesOnlyItsPendingRecords(t *testing.T) {
 	w := newWorld(t, false)
 	var cured atomic.Bool
 	written := w.deliverThrough(func(value string) bool { return value == "orphan" && !cured.Load() })

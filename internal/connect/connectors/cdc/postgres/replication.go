@@ -46,9 +46,9 @@ type replication struct {
 	// Owned by the reader. buffer[start:end] has been read but not returned.
 	buffer     []byte
 	start, end int
-	// silence is the time that the reader has waited since the last data, and patience its limit, or zero.
-	silence, patience time.Duration
-	trickling         bool
+	// silence is the time that the reader has waited since the last data, and silenceTimeout its limit, or zero.
+	silence, silenceTimeout time.Duration
+	trickling               bool
 }
 
 // startReplication takes over a session and sends the command. The server's response is read by next.
@@ -69,7 +69,7 @@ func startReplication(ctx context.Context, s *session, command string, interval 
 	// A server that is busy decoding reads requests only after half of its timeout.
 	if timeout := time.Duration(integer(row[0])) * time.Millisecond; timeout > 0 {
 		interval = max(min(interval, timeout/3), time.Millisecond)
-		r.patience = max(2*timeout, 2*time.Minute)
+		r.silenceTimeout = max(2*timeout, 2*time.Minute)
 	}
 	release := context.AfterFunc(ctx, func() { _ = r.conn.SetReadDeadline(time.Now()) })
 	query, err := (&pgproto3.Query{String: command}).Encode(nil)
@@ -206,8 +206,8 @@ func (r *replication) fill(ctx context.Context, size int, wait time.Duration) er
 		return err
 	}
 	r.silence += wait
-	if r.patience > 0 && r.silence > r.patience {
-		return fmt.Errorf("the replication connection has been silent for %v", r.patience)
+	if r.silenceTimeout > 0 && r.silence > r.silenceTimeout {
+		return fmt.Errorf("the replication connection has been silent for %v", r.silenceTimeout)
 	}
 	return ctx.Err()
 }

@@ -1,0 +1,270 @@
+package delivery
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"barnabas/connect"
+)
+
+// maxPending and maxPendingBytes bound the pending records. The bytes are those of their keys, values and headers in
+// Kafka. During a long run a tenth more is allowed, so that there are later records to probe.
+const maxPending, maxPendingBytes = 10_000, 16 << 20
+
+// pendingRecords holds the pending records and the sums over them.
+type pendingRecords struct {
+	// entries is in the order of arrival. A settled entry stays in it until removeSettled, so that a loop over the
+	// entries can settle them.
+	entries []*entry
+	// countByKey and bytes cover the entries that are not settled.
+	countByKey map[key]int
+	bytes      int
+	// writesByTopic counts the written records of each topic that has had a pending record since entries was last
+	// empty. It shows whether a record was overtaken while it was pending.
+	writesByTopic map[string]*int
+}
+
+// Pending returns the number of pending records.
+func (q *Queue) Pending() int { return len(q.pending.entries) }
+
+func (q *Queue) isFull() bool {
+	if len(q.pending.entries) < maxPending && q.pending.bytes < maxPendingBytes {
+		return false
+	}
+	hasReserve := len(q.pending.entries) < maxPending+maxPending/10 && q.pending.bytes < maxPendingBytes+maxPendingBytes/10
+	return !hasReserve || len(q.longRuns()) == 0
+}
+
+// followsPendingOrBad reports whether a record has a bad key or the key of a pending record. addsKey says that it has
+// a key that no pending record has; it is meaningful only if the record has to wait.
+func (q *Queue) followsPendingOrBad(target *connect.Target, r *connect.Record) (follows, addsKey bool) {
+	if len(q.pending.entries) == 0 && q.badKeys.isEmpty() {
+		return false, false
+	}
+	keys := keysOf(target, r)
+	for _, k := range keys {
+		follows = follows || q.pending.countByKey[k] > 0
+		addsKey = addsKey || q.pending.countByKey[k] == 0
+	}
+	return follows || q.badKeys.hasAny(keys, q.Now()), addsKey
+}
+
+// addPending makes a record pending. It keeps a copy, because the record itself would keep a whole fetch response in
+// memory. A record that is added during a pass is first tried by the next pass.
+func (q *Queue) addPending(target *connect.Target, record *connect.Record) *entry {
+	e := &entry{
+		target: target, record: clone(record), keys: keysOf(target, record),
+		call: q.batch.call, retriesCountedUntil: q.Now(), triedInPass: q.retries.passIncomplete,
+	}
+	if len(q.pending.entries) == 0 {
+		clear(q.pending.writesByTopic)
+	}
+	if q.pending.writesByTopic[e.record.Topic] == nil {
+		q.pending.writesByTopic[e.record.Topic] = new(int)
+	}
+	e.writesBefore = *q.pending.writesByTopic[e.record.Topic]
+	origin := e.record.Origin
+	e.size = len(origin.Key) + len(origin.Value)
+	for _, h := range origin.Headers {
+		e.size += len(h.Key) + len(h.Value)
+	}
+	for _, k := range e.keys {
+		q.pending.countByKey[k]++
+	}
+	q.pending.bytes += e.size
+	q.pending.entries = append(q.pending.entries, e)
+	q.countBehindRun(e)
+	return e
+}
+
+// countWrites notes that records have overtaken the pending ones of their topics.
+func (q *Queue) countWrites(records []connect.Record) {
+	if len(q.pending.entries) == 0 {
+		return
+	}
+	for i := range records {
+		if count := q.pending.writesByTopic[records[i].Topic]; count != nil {
+			*count++
+		}
+	}
+}
+
+// settle notes that a pending record is written or skipped. Its entry stays in the list until removeSettled.
+func (q *Queue) settle(e *entry) {
+	e.settled = true
+	q.pending.bytes -= e.size
+	for _, k := range e.keys {
+		q.pending.countByKey[k]--
+		if q.pending.countByKey[k] == 0 {
+			delete(q.pending.countByKey, k)
+		}
+	}
+	q.leaveRun(e)
+}
+
+// settleWritten settles a record that is written. The write shows that the record's keys are not bad.
+func (q *Queue) settleWritten(e *entry) {
+	q.settle(e)
+	q.badKeys.remove(e.keys)
+}
+
+func (q *Queue) removeSettled() {
+	q.pending.entries = slices.DeleteFunc(q.pending.entries, func(e *entry) bool { return e.settled })
+}
+
+// handlePendingRefusal deals with a refusal of a pending record, and skips the record if it is bad (invariant 1). It
+// returns a fatal error if the run of the record's topic cannot end (invariant 7).
+func (q *Queue) handlePendingRefusal(ctx context.Context, e *entry, refusal *connect.Refusal) error {
+	first := e.refusal == nil
+	needsLaterWrite := q.needsLaterWrite(e, refusal)
+	if first && e.overtakenWhileUntried && refusal.ByContent {
+		e.laterWriteSucceeded = true
+	}
+	if first && needsLaterWrite && !e.laterWriteSucceeded {
+		// The record may have waited untried for a long time. If that time counted, its first refusal would complete its
+		// required retries, and the next record of its key could overtake it at once and so make it bad.
+		e.retriesCountedUntil = q.Now()
+	}
+	if e.retriesCountedUntil.Before(q.retries.countFrom) {
+		e.retriesCountedUntil = q.retries.countFrom
+	}
+	e.countRefusal(q.Now(), refusal)
+	q.joinRun(e)
+	if !first {
+		q.Host.CountRetry(&e.record, refusal.Cause, needsLaterWrite && !e.laterWriteSucceeded)
+	}
+	q.awaitOtherTopics(e)
+	if refusal.Certain || q.isBad(e) {
+		return q.skipPending(ctx, e)
+	}
+	if e.hasHadRequiredRetries() && refusal.ReportEarly {
+		if err := q.report(ctx, e); err != nil {
+			return err
+		}
+	}
+	return q.checkRun(e.record.Topic)
+}
+
+// needsLaterWrite reports whether a refusal makes a record bad only after a later write (invariant 1).
+//
+// Suppose that a table lacks a column, or that the target is down. Every record is refused, and skipping each after
+// its retries would drain the topic into the dead letter queue, or lose it. So the target must first accept another
+// record. A refusal by content is about the one record, so it needs no later write if a dead letter queue keeps a
+// copy, or if an earlier record of its key has just been found bad. The user overrides this by setting the limit: with
+// zero only a likely outage needs a later write, and with any other value every refusal does.
+func (q *Queue) needsLaterWrite(e *entry, refusal *connect.Refusal) bool {
+	switch {
+	case connect.IsRetry(refusal.Cause):
+		return true
+	case q.Limit.Count == 0:
+		return false
+	case q.Limit.IsSet:
+		return true
+	case refusal.ByContent && (q.HasDeadLetters || e.followsBad):
+		return false
+	}
+	return true
+}
+
+// isBad reports whether to give up on a pending record whose refusal is not certain (invariant 1). It is not the only
+// way for such a record to be skipped: Queue.retry skips one that a later record with its key has overtaken, without
+// calling isBad.
+func (q *Queue) isBad(e *entry) bool {
+	switch {
+	case e.refusal == nil:
+		return false
+	case q.needsLaterWrite(e, e.refusal):
+		return e.hasHadRequiredRetries() && e.laterWriteSucceeded && q.runLength(e.record.Topic) < runLengthThatStopsSkips
+	}
+	return e.hasHadRequiredRetries() || e.followsBad
+}
+
+// skipBadWithoutRetries skips the bad records whose refusal allows no retry. Other records are found bad when a retry
+// fails. These get no further attempt, so they have to be checked after the writes of other records.
+func (q *Queue) skipBadWithoutRetries(ctx context.Context) error {
+	defer q.removeSettled()
+	for _, e := range q.pending.entries {
+		if !e.settled && !e.allowsRetry() && q.isBad(e) {
+			if err := q.skipPending(ctx, e); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// skipPending skips a pending record. Its keys become bad, unless its refusal is certain or allows no retry. If they
+// are bad already, badKeyMemory starts again, even though this record has had no period of retries of its own.
+func (q *Queue) skipPending(ctx context.Context, e *entry) error {
+	overtaken := *q.pending.writesByTopic[e.record.Topic] > e.writesBefore
+	if err := q.skip(ctx, e, overtaken); err != nil {
+		return err
+	}
+	q.settle(e)
+	if !e.refusal.Certain && e.allowsRetry() {
+		q.badKeys.add(e.keys, q.Now())
+	}
+	return nil
+}
+
+func (q *Queue) skip(ctx context.Context, e *entry, overtaken bool) error {
+	if err := q.report(ctx, e); err != nil {
+		return err
+	}
+	q.Host.CountSkipped(&e.record, e.refusal.Cause, overtaken)
+	return nil
+}
+
+// report passes a record to Target.Report and to the dead letter queue, unless that has already succeeded.
+func (q *Queue) report(ctx context.Context, e *entry) error {
+	if e.reported {
+		return nil
+	}
+	if e.target.Report != nil {
+		if err := e.target.Report(ctx, &e.record, e.refusal.Cause); err != nil {
+			return err
+		}
+	}
+	if err := q.Host.DeadLetter(ctx, &e.record, e.refusal.Cause); err != nil {
+		return err
+	}
+	e.reported = true
+	return nil
+}
+
+// WaitReason describes why the oldest refused pending record waits, for the task's status. Cause is that record's last
+// error, and may quote the record. Both are empty if no pending record has been refused.
+func (q *Queue) WaitReason() (text string, cause error) {
+	at := slices.IndexFunc(q.pending.entries, func(e *entry) bool { return !e.settled && e.refusal != nil })
+	if at < 0 {
+		return "", nil
+	}
+	e := q.pending.entries[at]
+	text = fmt.Sprintf("the target refuses the record at %v, which is skipped after its retries", e)
+	if q.needsLaterWrite(e, e.refusal) {
+		text = fmt.Sprintf("the target refuses the record at %v, which is skipped only if it keeps failing while later records are written", e)
+	}
+	if e.otherTopicsWait.isActive {
+		text += "; it is retried until the task has caught up with its other topics"
+	}
+	if q.hasLongRun(e.record.Topic) {
+		text += fmt.Sprintf("; after more refusals in a row than %s, later records of its topic wait", q.Limit.Key)
+	}
+	return text, e.refusal.Cause
+}
+
+// queueFullError returns the error of a call that can take no new record. The error asks the worker to repeat the call
+// at the next retry. It is fatal if no retry or probe is to come, because the queue would then stay full for ever.
+func (q *Queue) queueFullError() error {
+	text, cause := q.WaitReason()
+	next, found := q.NextRetry()
+	if cause == nil || (found && !q.Now().Before(next)) {
+		return ErrYield
+	}
+	err := fmt.Errorf("%d records wait, and no new one is tried; %s: %w", len(q.pending.entries), text, cause)
+	if !found {
+		return connect.Fatal(err)
+	}
+	return connect.RetryAfter(err, next.Sub(q.Now()))
+}
