@@ -90,9 +90,9 @@ func TestForeignJoinRespondsToThePartitionThatHasTheLeftRow(t *testing.T) {
 		s := newSimulation(t, b, map[string]int32{"in": 3, "other": 1}, false, func(_ task.ID, c *task.Config) {
 			sizeOf := c.Partitions
 			c.Partitions = func(topic string) int32 { return min(sizeOf(topic), size) }
-			c.Handle = func(*task.Failure) task.Verdict {
+			c.Handle = func(*task.Failure) task.HandlerResponse {
 				failures++
-				return task.Verdict{Skip: true}
+				return task.HandlerResponse{Skip: true}
 			}
 		})
 		for i := range 10 {

@@ -124,7 +124,7 @@ func (s strictStore) Scan(from, to []byte, yield func(key, value []byte) bool) e
 	})
 }
 
-func skipEverything(*task.Failure) task.Verdict { return task.Verdict{Skip: true} }
+func skipEverything(*task.Failure) task.HandlerResponse { return task.HandlerResponse{Skip: true} }
 
 func fixedNow() time.Time { return time.UnixMilli(1 << 40) }
 
@@ -223,9 +223,9 @@ func TestResultsDependOnlyOnAcceptedRecordsAndChangelogsRestoreEveryStore(t *tes
 				return strictStore{Store: open(spec), fails: func() error { return nil }}
 			}
 			c.Cache = cache
-			c.Handle = func(f *task.Failure) task.Verdict {
+			c.Handle = func(f *task.Failure) task.HandlerResponse {
 				skipped++
-				return task.Verdict{Skip: errors.Is(f, errUnlucky)}
+				return task.HandlerResponse{Skip: errors.Is(f, errUnlucky)}
 			}
 		})
 		random := rand.New(rand.NewPCG(seed, 7))

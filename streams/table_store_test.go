@@ -37,7 +37,7 @@ func newCachedTask(t *testing.T, b *streams.Builder, store state.Store, cacheByt
 	}
 	c := &cachedTask{t: t, plan: &topology.Subtopologies[0].Plan, store: store, config: task.Config{
 		Context: t.Context(), ApplicationID: "test", Log: slog.New(slog.DiscardHandler), Now: time.Now, Send: send,
-		Handle:     func(*task.Failure) task.Verdict { return task.Verdict{Skip: true} },
+		Handle:     func(*task.Failure) task.HandlerResponse { return task.HandlerResponse{Skip: true} },
 		Store:      func(*task.StoreSpec) state.Store { return store },
 		Partitions: func(string) int32 { return 1 },
 		Limits: func(string) task.Limits {

@@ -210,11 +210,11 @@ func (c *Config) LogOrderRisks(topology *graph.Topology) {
 
 // Handler returns the handler for tasks, or nil if every failure stops the application. With a
 // dead letter topic and no handler of the user's, every failed record goes to that topic.
-func (c *Config) Handler() func(*task.Failure) task.Verdict {
+func (c *Config) Handler() func(*task.Failure) task.HandlerResponse {
 	if c.Handle == nil && c.DeadLetterTopic == "" {
 		return nil
 	}
-	return func(f *task.Failure) task.Verdict {
+	return func(f *task.Failure) task.HandlerResponse {
 		skip := true
 		deadLetter := true
 		if c.Handle != nil {
@@ -222,15 +222,15 @@ func (c *Config) Handler() func(*task.Failure) task.Verdict {
 		}
 		switch {
 		case !skip:
-			return task.Verdict{}
+			return task.HandlerResponse{}
 		case !deadLetter:
 			c.Log.Warn("skipped a record", "error", f.Error())
-			return task.Verdict{Skip: true}
+			return task.HandlerResponse{Skip: true}
 		case c.DeadLetterTopic == "":
 			f.Err = fmt.Errorf("%w (the handler chose a dead letter, but errors.dead.letter.queue.topic.name is not set)", f.Err)
-			return task.Verdict{}
+			return task.HandlerResponse{}
 		}
 		c.Log.Warn("sent a record to the dead letter topic", "topic", c.DeadLetterTopic, "error", f.Error())
-		return task.Verdict{Skip: true, DeadLetterTopic: c.DeadLetterTopic}
+		return task.HandlerResponse{Skip: true, DeadLetterTopic: c.DeadLetterTopic}
 	}
 }

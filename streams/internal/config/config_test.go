@@ -92,11 +92,11 @@ func TestClientsHaveWhatTheGuaranteesNeed(t *testing.T) {
 func TestRecordIsDroppedOnlyIfTheHandlerSaysSo(t *testing.T) {
 	for _, c := range []struct {
 		handle func(*task.Failure) (skip, deadLetter bool)
-		want   task.Verdict
+		want   task.HandlerResponse
 	}{
-		{want: task.Verdict{Skip: true, DeadLetterTopic: "dead"}},
+		{want: task.HandlerResponse{Skip: true, DeadLetterTopic: "dead"}},
 		{handle: func(*task.Failure) (bool, bool) { return false, false }},
-		{handle: func(*task.Failure) (bool, bool) { return true, false }, want: task.Verdict{Skip: true}},
+		{handle: func(*task.Failure) (bool, bool) { return true, false }, want: task.HandlerResponse{Skip: true}},
 	} {
 		config, _, err := parse("errors.dead.letter.queue.topic.name=dead")
 		if err != nil {

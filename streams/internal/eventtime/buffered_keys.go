@@ -11,7 +11,9 @@ import (
 // spareKeys is how many entries an index may have beyond twice the buffered records.
 const spareKeys = 1024
 
-// bufferedKeys is an index of the keys of an input's first buffered records.
+// bufferedKeys is an index of the keys of a table's first buffered rows. With it, laterRows takes rows early only if
+// one of them may have the key that a lookup needs. It keeps checksums, so a collision can report a key that is not
+// there.
 type bufferedKeys struct {
 	// last has the greatest offset of each key's checksum, among the records before end.
 	last map[uint32]int64

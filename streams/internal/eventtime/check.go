@@ -8,8 +8,13 @@ import (
 	"barnabas/client"
 )
 
-// check follows the tasks upstream of some links until they have processed the input that they had when it
-// began. It reads only committed offsets and the ends of partitions, so the tasks may run anywhere, and in any release.
+// check follows the tasks upstream of some links until they have processed the input that they had when the check
+// began.
+//
+// Timestamps alone cannot give a watermark. A writer that sends nothing may have no input, or it may be hours behind.
+// The reader must not wait for the first kind and must wait for the second. So a check lists the ends of the writers'
+// inputs, and then reads the group's committed offsets until they have reached those ends. It uses nothing else, so the
+// writers may run in any instance, and in any release.
 type check struct {
 	layout     *Layout
 	links      []*Link // into one level of a sub-topology
@@ -18,11 +23,11 @@ type check struct {
 	stages []*stage
 }
 
-// span is the offsets of a partition that a task may have to read.
-type span struct {
+// offsetRange is the offsets of a partition that a task may have to read.
+type offsetRange struct {
 	start, end int64
-	// skipped is true if a task without a valid committed offset starts at the end.
-	skipped bool
+	// startsAtEnd is true if a task without a valid committed offset starts at the end.
+	startsAtEnd bool
 }
 
 // stage is the part of an upstream sub-topology that the writer of a link depends on: the writer's level and
@@ -31,27 +36,30 @@ type stage struct {
 	subtopology int
 	level       int
 	awaited     []*stage
-	// spans is nil until the awaited stages are done, because only then is the input complete.
-	spans map[client.TopicPartition]span
+	// ranges has the offsets that the writers must process. It is nil until the awaited stages are done, because until
+	// then those can still add to this stage's input.
+	ranges map[client.TopicPartition]offsetRange
 	// writers has the tasks that are not done.
 	writers []*writer
 }
 
 // writer is an upstream task.
 type writer struct {
-	// inputs has all partitions of the task, and followed those of the stage.
-	inputs, followed []client.TopicPartition
-	level            int
-	// read is set once the task has processed its spans, and target is its event time then. It is done
-	// when it has also sent the results that it kept back up to that time.
-	read   bool
-	target int64
+	// inputs has all partitions of the task, and stageInputs those of the stage.
+	inputs, stageInputs []client.TopicPartition
+	level               int
+	// rangesProcessed is set once the task has committed the ends of its ranges, and targetTime is its event time at
+	// that point. The task may itself keep results back for a watermark, so it is done only when it has also released
+	// them up to targetTime.
+	rangesProcessed bool
+	targetTime      int64
 }
 
-// finding is the result of one step of a check.
-type finding struct {
+// checkResult is the result of one step of a check.
+type checkResult struct {
 	done bool
-	// time is an event time that all writers of the links have reached, unless they are done. It may be -1.
+	// time is the least event time that any unfinished writer of the links has sent, that is, any for which writer.done
+	// is still false. It is -1 if one of them has committed no sent time, and math.MaxInt64 if no such writer is left.
 	time int64
 	// lags has the offsets that each upstream partition still lacks.
 	lags map[client.TopicPartition]int64
@@ -92,7 +100,7 @@ func (c *check) writersOf(l *Link) (writers []*writer) {
 			p := client.TopicPartition{Topic: source.Topic, Partition: partition}
 			w.inputs = append(w.inputs, p)
 			if source.Level >= l.WriterLevel {
-				w.followed = append(w.followed, p)
+				w.stageInputs = append(w.stageInputs, p)
 			}
 		}
 		writers = append(writers, w)
@@ -108,68 +116,75 @@ func (c *check) stageOf(l *Link) *stage {
 	return nil
 }
 
-// step compares the group's committed offsets with the spans.
-func (c *check) step(cluster Cluster, committed client.Offsets) (finding, error) {
-	f := finding{done: true, time: math.MaxInt64, lags: map[client.TopicPartition]int64{}}
+// step compares the group's committed offsets with the ranges.
+func (c *check) step(cluster Cluster, committed client.Offsets) (checkResult, error) {
+	result := checkResult{done: true, time: math.MaxInt64, lags: map[client.TopicPartition]int64{}}
 	for _, st := range c.stages {
-		if st.spans == nil && !slices.ContainsFunc(st.awaited, (*stage).busy) {
-			spans, err := c.listSpans(cluster, st)
+		if st.ranges == nil && !slices.ContainsFunc(st.awaited, (*stage).unfinished) {
+			ranges, err := c.listRanges(cluster, st)
 			if err != nil {
-				return finding{}, err
+				return checkResult{}, err
 			}
-			st.spans = spans
+			st.ranges = ranges
 		}
-		if st.spans != nil {
-			st.writers = slices.DeleteFunc(st.writers, func(w *writer) bool { return w.done(committed, st.spans, f.lags) })
+		if st.ranges != nil {
+			st.writers = slices.DeleteFunc(st.writers, func(w *writer) bool { return w.done(committed, st.ranges, result.lags) })
 		}
 	}
-	// A writer that is done can only get input that is newer than the check. Live, that input would
-	// also have followed what the other writers are still working on.
+	// A writer that is done does not limit the time. Any input that it gets is newer than the check, so in a live
+	// application that input would also have come after the records that the other writers are still working on.
 	for _, l := range c.links {
 		for _, w := range c.stageOf(l).writers {
-			f.done = false
-			f.time = min(f.time, ProgressOf(committed, w.inputs).sent(l.Name))
+			result.done = false
+			result.time = min(result.time, ProgressOf(committed, w.inputs).sent(l.Name))
 		}
 	}
-	return f, nil
+	return result, nil
 }
 
-func (st *stage) busy() bool { return len(st.writers) > 0 }
+func (st *stage) unfinished() bool { return len(st.writers) > 0 }
 
-// done updates the writer, and adds the offsets that it lacks to lags.
-func (w *writer) done(committed client.Offsets, spans map[client.TopicPartition]span, lags map[client.TopicPartition]int64) bool {
+// done reports whether the writer has processed its ranges and released their results. It notes the writer's progress,
+// and adds the offsets that the writer still has to process to lags.
+func (w *writer) done(committed client.Offsets, ranges map[client.TopicPartition]offsetRange, lags map[client.TopicPartition]int64) bool {
 	progress := ProgressOf(committed, w.inputs)
-	if !w.read {
-		w.read = true
-		w.target = progress.EventTime
-		for _, p := range w.followed {
-			if lag := spans[p].lag(committed, p); lag > 0 {
+	if !w.rangesProcessed {
+		// While any lag remains, each step comes here again and overwrites targetTime. The value that stays is that of
+		// the first step without lag.
+		w.rangesProcessed = true
+		w.targetTime = progress.EventTime
+		for _, p := range w.stageInputs {
+			if lag := ranges[p].lag(committed, p); lag > 0 {
 				lags[p] = lag
-				w.read = false
+				w.rangesProcessed = false
 			}
 		}
 	}
-	return w.read && progress.Released(w.level) >= w.target
+	return w.rangesProcessed && progress.Released(w.level) >= w.targetTime
 }
 
-func (s span) lag(committed client.Offsets, p client.TopicPartition) int64 {
+func (r offsetRange) lag(committed client.Offsets, p client.TopicPartition) int64 {
 	at, exists := committed[p]
-	if s.skipped && (!exists || at.Offset < s.start) {
+	if r.startsAtEnd && (!exists || at.Offset < r.start) {
 		return 0
 	}
-	return s.end - max(at.Offset, s.start)
+	return r.end - max(at.Offset, r.start)
 }
 
-// listSpans lists the bounds of the partitions that a stage follows. That of a repartition topic ends at the
-// high watermark, since the markers of a committed transaction can still be on their way.
-func (c *check) listSpans(cluster Cluster, st *stage) (map[client.TopicPartition]span, error) {
+// listRanges lists the starts and ends of a stage's input partitions.
+//
+// An external topic ends where the consumer stops reading, but a repartition topic ends at the high watermark. Suppose
+// that an upstream task has committed a transaction, and its marker has not reached the partition yet. The last stable
+// offset is then still before that transaction's records, and a check that stopped there would end before they are
+// processed.
+func (c *check) listRanges(cluster Cluster, st *stage) (map[client.TopicPartition]offsetRange, error) {
 	sources := map[string]Source{}
 	for _, source := range c.layout.Subtopologies[st.subtopology].Sources {
 		sources[source.Topic] = source
 	}
 	var internal, external []client.TopicPartition
 	for _, w := range st.writers {
-		for _, p := range w.followed {
+		for _, p := range w.stageInputs {
 			if sources[p.Topic].Internal {
 				internal = append(internal, p)
 			} else {
@@ -190,9 +205,9 @@ func (c *check) listSpans(cluster Cluster, st *stage) (map[client.TopicPartition
 		return nil, err
 	}
 	maps.Copy(ends, externalEnds)
-	spans := map[client.TopicPartition]span{}
+	ranges := map[client.TopicPartition]offsetRange{}
 	for p, end := range ends {
-		spans[p] = span{start: starts[p], end: end, skipped: sources[p.Topic].StartsAtEnd}
+		ranges[p] = offsetRange{start: starts[p], end: end, startsAtEnd: sources[p.Topic].StartsAtEnd}
 	}
-	return spans, nil
+	return ranges, nil
 }

@@ -6,11 +6,11 @@ import "math"
 // watermark of its level allows. It is committed with the input offsets, so a window that has closed stays
 // closed after a restart.
 type Clock struct {
-	task     *Task
-	name     string
-	frontier *frontier // of the operator's level
-	time     int64
-	// seen is the greatest timestamp, which is ahead of time while the task is Ahead.
+	task  *Task
+	name  string
+	level *levelLimit // of the operator's level
+	time  int64
+	// seen is the greatest timestamp passed to Advance. It can be greater than time while the task is Ahead.
 	seen int64
 	// rank orders the clocks of a task from upstream to downstream.
 	rank int
@@ -28,15 +28,15 @@ func (t *Task) Clock(name string) *Clock {
 // SentClock returns the clock of the records that an operator of some level sends to an awaited topic.
 func (t *Task) SentClock(topic string, level int) *Clock {
 	c := t.Clock(sentPrefix + topic)
-	c.frontier = t.frontierOf(level)
+	c.level = t.limitOf(level)
 	return c
 }
 
 func (t *Task) clock(name string) *Clock {
 	c := t.clocks[name]
 	if c == nil {
-		c = &Clock{task: t, name: name, frontier: &t.frontiers[0], time: -1, seen: -1, rank: math.MaxInt}
-		if seen, exists := t.committed[ShortName(name)]; exists {
+		c = &Clock{task: t, name: name, level: &t.levels[0], time: -1, seen: -1, rank: math.MaxInt}
+		if seen, exists := t.committed[seenEntry(name)]; exists {
 			c.seen = seen
 		}
 		t.clocks[name] = c
@@ -46,7 +46,7 @@ func (t *Task) clock(name string) *Clock {
 
 // Place sets the level of the clock's operator, which may be NoWatermark, and its rank from upstream to downstream.
 func (c *Clock) Place(level, rank int) {
-	c.frontier = c.task.frontierOf(level)
+	c.level = c.task.limitOf(level)
 	c.rank = rank
 }
 
@@ -66,8 +66,10 @@ func (c *Clock) Recover(timeMs int64) {
 // Advance notes a timestamp, and returns the clock's time.
 func (c *Clock) Advance(timestamp int64) int64 {
 	c.task.KeepTime()
-	// Only Release moves a clock to a new limit, when all that is upstream has caught up.
-	time := min(timestamp, c.frontier.released)
+	// A record moves the clock only up to released, which is below limit during a release. Operators further upstream
+	// may then still emit results for this operator's open windows. Only Release moves a clock on to the new limit,
+	// after the clocks upstream of it.
+	time := min(timestamp, c.level.released)
 	if time <= c.time && timestamp <= c.seen {
 		return c.time
 	}

@@ -19,7 +19,7 @@ func TestWhichTimestampChangesAClock(t *testing.T) {
 		clock := in.task.Clock("window")
 		take(in, clock)
 		in.task.Committed()
-		in.task.frontiers[0] = frontierAt(c.released)
+		in.task.levels[0] = limitAt(c.released)
 		if got := clock.Advance(c.timestamp); got != c.time || clock.seen != c.seen || in.task.NeedsCommit() != c.changed {
 			t.Errorf("%s: the clock is at %d and has seen %d; NeedsCommit = %v", c.name, got, clock.seen, in.task.NeedsCommit())
 		}

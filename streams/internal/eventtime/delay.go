@@ -11,40 +11,43 @@ import (
 // delaySlack lets records that arrived at about the same time share a listing.
 const delaySlack = 10 * time.Millisecond
 
-// delay implements max.task.idle.ms for inputs that are merged with others. A fetched record waits
-// for that long. Then the thread lists the ends of all such inputs, and the record is released;
-// an input is not caught up before its end is fetched. So the record is merged with every record
-// that was written before the listing, however late the consumer learns of it.
+// delay implements max.task.idle.ms for inputs that are merged with others. A fetched record waits for that long. Then
+// the thread lists the ends of all such inputs, and the record is ready. An input does not count as caught up before
+// its listed end is fetched. So the record is merged with every record that was written before the listing, however
+// late the consumer learns of that one.
 //
-// Delaying a backlog would limit the throughput to one buffer per delay. So while a buffer is full,
-// only the first records after a quiet time wait.
+// Delaying a backlog would limit the throughput to one buffer per delay. So while a buffer is full, the delay counts
+// from busySince instead of from each fetch, and only the first records after a pause in the input wait.
 //
-// Under steady traffic some records always wait, so a record with a far later timestamp would
-// never be the oldest. Once it is overdue, it passes waiting records that were written after its release.
+// Suppose that one input has a ready record with a timestamp far in the future, and another has steady traffic. The
+// second input always has a record that is older and still waits, so the first record would never be taken. Two delays
+// after it became ready, that record is therefore overdue. It then bypasses the waiting records that were written after
+// it became ready.
 type delay struct {
 	inputs []*Input // those that are delayed
 	// busySince is when records arrived after all delayed inputs were used up.
 	busySince time.Time
-	// releasedAt is when the inputs' overdue and newFrom were set, or zero.
-	releasedAt time.Time
-	listing    bool // whether a listing is in progress
+	// readyAt is when a listing set the inputs' overdueEnd and newFrom. Later listings leave all three alone until
+	// bypassNewRecords finds no overdue record, and resets readyAt to zero.
+	readyAt time.Time
+	listing bool // whether a listing is in progress
 }
 
 // inputDelay is an input's part of delay.
 type inputDelay struct {
 	applies bool
-	// waiting lists the fetches that are not released, and fetchedEnd is the offset after the last fetched record.
+	// waiting lists the fetches that are not ready, and fetchedEnd is the offset after the last fetched record.
 	waiting    []fetch
 	fetchedEnd int64
 	// waitFrom is the first offset that may not be processed yet, and with it no later record of the task.
 	waitFrom int64
-	// passFrom is the first offset that other inputs do not wait for, or 0 for none.
-	passFrom int64
+	// bypassFrom is the first offset that other inputs do not wait for, or 0 for none.
+	bypassFrom int64
 	// listedEnd must be fetched before the input counts as caught up.
 	listedEnd int64
-	// As of delay.releasedAt, overdue is the offset after the released records, and newFrom the end of the partition.
-	// An input that has started since has no known end, so nothing passes it.
-	overdue, newFrom int64
+	// As of delay.readyAt, overdueEnd is the offset after the ready records, and newFrom the end of the partition. An
+	// input that has started since has no known end, so nothing bypasses it.
+	overdueEnd, newFrom int64
 }
 
 // fetch is the records of one fetch. at is zero until the thread's next round.
@@ -74,13 +77,13 @@ func (d *inputDelay) hasFetched(position int64) bool {
 	return d.listedEnd == 0
 }
 
-// passed reports whether the other inputs go on as if this one had no records.
-func (in *Input) passed() bool {
-	return in.delay.passFrom > 0 && len(in.records) > 0 && in.records[0].Offset >= in.delay.passFrom
+// bypassed reports whether the other inputs go on as if this one had no records.
+func (in *Input) bypassed() bool {
+	return in.delay.bypassFrom > 0 && len(in.records) > 0 && in.records[0].Offset >= in.delay.bypassFrom
 }
 
-// followDelay starts a listing that is due, and lets overdue records go on.
-func (t *Thread) followDelay() {
+// updateDelay starts a listing that is due, and lets overdue records go on.
+func (t *Thread) updateDelay() {
 	if t.config.MaxTaskIdle <= 0 {
 		return
 	}
@@ -101,8 +104,8 @@ func (t *Thread) followDelay() {
 	if due, cutoff := t.nextDelayListing(now); !due.IsZero() && !due.After(now) {
 		t.startDelayListing(cutoff)
 	}
-	if !d.releasedAt.IsZero() && now.Sub(d.releasedAt)/2 >= t.config.MaxTaskIdle+delaySlack {
-		d.passNewRecords()
+	if !d.readyAt.IsZero() && now.Sub(d.readyAt)/2 >= t.config.MaxTaskIdle+delaySlack {
+		d.bypassNewRecords()
 	}
 }
 
@@ -117,8 +120,8 @@ func (t *Thread) collectDelayed() {
 	}
 }
 
-// nextDelayListing returns when the next listing is due, or the zero time. If it started now, it would release what
-// has arrived until cutoff.
+// nextDelayListing returns when the next listing is due, or the zero time if none is. A listing that started now would
+// make the records ready that have arrived until cutoff.
 func (t *Thread) nextDelayListing(now time.Time) (due, cutoff time.Time) {
 	d := &t.delay
 	if d.listing || d.busySince.IsZero() {
@@ -150,13 +153,13 @@ func (t *Thread) startDelayListing(cutoff time.Time) {
 	t.listEnds(partitions, func(ends map[client.TopicPartition]int64) {
 		t.delay.listing = false
 		t.collectDelayed()
-		t.delay.release(cutoff, ends, t.host.Now())
+		t.delay.markReady(cutoff, ends, t.host.Now())
 	})
 }
 
-// release releases the records that have arrived until cutoff, unless ends lacks an input: the listing has failed,
-// or a task is new.
-func (d *delay) release(cutoff time.Time, ends map[client.TopicPartition]int64, now time.Time) {
+// markReady ends the wait of the records that have arrived until cutoff. It does nothing if ends lacks an input,
+// because the listing has failed or a task has started since. The records then wait for the next listing.
+func (d *delay) markReady(cutoff time.Time, ends map[client.TopicPartition]int64, now time.Time) {
 	for _, in := range d.inputs {
 		if _, listed := ends[in.partition()]; !listed {
 			return
@@ -167,34 +170,35 @@ func (d *delay) release(cutoff time.Time, ends map[client.TopicPartition]int64, 
 		of.listedEnd = ends[in.partition()]
 		of.waiting = slices.DeleteFunc(of.waiting, func(f fetch) bool { return !f.at.IsZero() && !f.at.After(cutoff) })
 		of.waitFrom = of.firstWaiting()
-		if d.releasedAt.IsZero() {
-			of.overdue = min(of.fetchedEnd, of.firstWaiting())
+		if d.readyAt.IsZero() {
+			of.overdueEnd = min(of.fetchedEnd, of.firstWaiting())
 			of.newFrom = of.listedEnd
 		}
 	}
-	if d.releasedAt.IsZero() {
-		d.releasedAt = now
+	if d.readyAt.IsZero() {
+		d.readyAt = now
 	}
 }
 
-// passNewRecords lets records go on that are still there two delays after their release. They do
-// not pass an input that has a backlog.
-func (d *delay) passNewRecords() {
-	overdue := slices.ContainsFunc(d.inputs, func(in *Input) bool { return in.hasBefore(in.delay.overdue) })
+// bypassNewRecords lets the overdue records go on, by marking the newer records that still wait as bypassed. An input
+// that has a backlog is never bypassed.
+func (d *delay) bypassNewRecords() {
+	overdue := slices.ContainsFunc(d.inputs, func(in *Input) bool { return in.hasRecordBefore(in.delay.overdueEnd) })
 	for _, in := range d.inputs {
 		of := &in.delay
-		of.passFrom = 0
-		if overdue && in.caughtUp && !in.full && len(of.waiting) > 0 {
-			of.passFrom = max(of.newFrom, of.firstWaiting(), 1)
+		of.bypassFrom = 0
+		noBacklog := in.caughtUp && !in.full
+		if overdue && noBacklog && len(of.waiting) > 0 {
+			of.bypassFrom = max(of.newFrom, of.firstWaiting(), 1)
 		}
-		// A record behind the overdue ones was released by a later listing, so what they pass may
-		// have been written before it. It waits until they are through.
+		// A record after the overdue ones became ready with a later listing, so the bypassed records may have
+		// been written before it. It must not bypass them too, and waits until the overdue records are processed.
 		of.waitFrom = of.firstWaiting()
-		if in.hasBefore(of.overdue) {
-			of.waitFrom = of.overdue
+		if in.hasRecordBefore(of.overdueEnd) {
+			of.waitFrom = of.overdueEnd
 		}
 	}
 	if !overdue {
-		d.releasedAt = time.Time{}
+		d.readyAt = time.Time{}
 	}
 }

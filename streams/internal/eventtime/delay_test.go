@@ -41,7 +41,7 @@ func TestRecordsWaitForAListingOfAllInputsThatBeganAfterThem(t *testing.T) {
 	r.expect("when it is", "a 20")
 }
 
-func TestOverdueRecordPassesOnlyRecordsThatWereWrittenAfterItsRelease(t *testing.T) {
+func TestOverdueRecordBypassesOnlyRecordsThatWereWrittenAfterItBecameReady(t *testing.T) {
 	for name, c := range map[string]struct {
 		end, lag int64
 		want     []string
@@ -56,7 +56,7 @@ func TestOverdueRecordPassesOnlyRecordsThatWereWrittenAfterItsRelease(t *testing
 		r.expect(name)
 		r.ends[inputB] = c.end
 		r.afterDelay()
-		// A later listing releases a further record, which is not overdue.
+		// A later listing makes a further record ready, which is not overdue.
 		r.fetch("a", 901)
 		r.lags[inputB] = 1
 		r.expect(name, "b 5")
@@ -69,7 +69,7 @@ func TestOverdueRecordPassesOnlyRecordsThatWereWrittenAfterItsRelease(t *testing
 	}
 }
 
-func TestOverdueRecordDoesNotPassATaskThatHasStartedSinceItsRelease(t *testing.T) {
+func TestOverdueRecordDoesNotBypassATaskThatHasStartedSinceItBecameReady(t *testing.T) {
 	r := newRig(t, time.Second, Layout{Subtopologies: []Subtopology{{Merged: true}}})
 	r.assigned[0] = 2
 	r.start(0, 0, InputConfig{Topic: "a"})
@@ -85,7 +85,7 @@ func TestOverdueRecordDoesNotPassATaskThatHasStartedSinceItsRelease(t *testing.T
 }
 
 // A record of b is seen first, and one of a a millisecond later. Durations count from the first.
-func TestWhenDelayedRecordsAreListedAndReleased(t *testing.T) {
+func TestWhenDelayedRecordsAreListedAndBecomeReady(t *testing.T) {
 	const ms = time.Millisecond
 	for _, c := range []struct {
 		name   string
@@ -111,7 +111,7 @@ func TestWhenDelayedRecordsAreListedAndReleased(t *testing.T) {
 	}
 }
 
-func TestListingReleasesTheRecordsThatHaveWaitedForTheWholeDelay(t *testing.T) {
+func TestListingMakesReadyTheRecordsThatHaveWaitedForTheWholeDelay(t *testing.T) {
 	for waited, want := range map[time.Duration][]string{time.Second: {"a 10", "a 20"}, time.Second - time.Millisecond: {"a 10"}} {
 		r := newDelayRig(t)
 		r.fetch("a", 10)
@@ -125,7 +125,7 @@ func TestListingReleasesTheRecordsThatHaveWaitedForTheWholeDelay(t *testing.T) {
 	}
 }
 
-func TestRecordIsOverdueTwoDelaysAfterItsRelease(t *testing.T) {
+func TestRecordIsOverdueTwoDelaysAfterItBecameReady(t *testing.T) {
 	const overdue = 2 * (time.Second + delaySlack)
 	for waited, want := range map[time.Duration][]string{overdue - time.Millisecond: nil, overdue: {"a 900"}} {
 		r := newDelayRig(t)
@@ -134,9 +134,9 @@ func TestRecordIsOverdueTwoDelaysAfterItsRelease(t *testing.T) {
 		r.fetch("a", 900)
 		r.expect("before the listing")
 		r.afterDelay()
-		released := r.now
+		readyAt := r.now
 		r.fetch("b", 10)
-		r.expectAt(released.Add(waited), waited.String()+" after its release", want...)
+		r.expectAt(readyAt.Add(waited), waited.String()+" after it became ready", want...)
 	}
 }
 

@@ -5,8 +5,12 @@ import "slices"
 // maxDueTimes bounds the times that a task keeps. Beyond it, neighbouring intervals are merged.
 const maxDueTimes = 1 << 15
 
-// dueTimes has the times past the watermark at which live input would have called stream-time
-// punctuators: the least timestamp of each interval that has a record.
+// dueTimes has the times past the watermark at which live input would have called stream-time punctuators: the least
+// timestamp of each interval that has a record.
+//
+// Suppose that a task processes an hour of backlog while its watermark stands still, and has a punctuator for each
+// minute. If the limit then jumped by the hour, the punctuator would be called once, where live input gives 60 calls.
+// So the task notes these times, and a release stops at each.
 type dueTimes struct {
 	times []int64 // ascending
 	// interval divides the intervals of all punctuators. It is 0 if there are none.
@@ -15,6 +19,7 @@ type dueTimes struct {
 	merged uint
 }
 
+// addInterval makes interval the greatest common divisor of itself and a new punctuator's interval.
 func (d *dueTimes) addInterval(intervalMs int64) {
 	for intervalMs != 0 {
 		rest := d.interval % intervalMs
@@ -56,7 +61,8 @@ func (d *dueTimes) dropThrough(timeMs int64) {
 	}
 }
 
-// spreadOver adds n times at even distances in (from, to]. After a restart only their number and the first are known.
+// spreadOver adds up to n times at even distances in (from, to]. A task commits only the number of its due times and
+// the first of them, so after a restart it estimates the others.
 func (d *dueTimes) spreadOver(from, to, n int64) {
 	if from >= to {
 		return

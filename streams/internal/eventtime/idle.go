@@ -13,8 +13,8 @@ type idleness struct {
 	clocks []*IdleClocks
 	// since is when the task last had a record or lagged.
 	since time.Time
-	// knownUntil is a moment whose records the task has all been given. It is zero in a task without a Thread,
-	// which takes SetCaughtUp to be current.
+	// knownUntil is a moment such that the task has been given all records that were written before it; see
+	// idleListing. It is zero in a task without a Thread, which relies on SetCaughtUp alone.
 	knownUntil time.Time
 	// capped is true if the wall clock limits the idle clocks; see updateIdleCap.
 	capped bool
@@ -101,7 +101,7 @@ func (t *Task) updateIdleCap(aheadMs int64) {
 }
 
 // advanceIdle stops at the wall clock (invariant 6). Suppose that one record has put a clock an hour
-// ahead, in a partition that then goes quiet. If idle time were added, the clock would keep that lead, and
+// ahead, in a partition that then gets no more. If idle time were added, the clock would keep that lead, and
 // make all later records late. Instead it stands still until the wall clock has caught up.
 func (t *Task) advanceIdle(clocks []*Clock, elapsed time.Duration, now time.Time) {
 	latest := int64(-1)

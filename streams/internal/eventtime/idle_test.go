@@ -66,12 +66,12 @@ func TestOnlyTimeThatIsKnownToBeIdleCounts(t *testing.T) {
 		clock.Recover(0)
 		task.AdvanceWhenIdle(time.Second, clock)
 		then := began.Add(time.Second)
-		in.upstream.complete(0, task.newBarrier(then))
+		in.upstream.complete(0, task.newCheckStart(then))
 		stepIdle(task, then)
 
 		task.ResetIdle(then.Add(c.lastRecord))
 		task.idle.knownUntil = then.Add(c.own)
-		in.upstream.complete(0, task.newBarrier(then.Add(c.writers)))
+		in.upstream.complete(0, task.newCheckStart(then.Add(c.writers)))
 		stepIdle(task, then.Add(now))
 		if clock.Time() != c.want {
 			t.Errorf("%s: the clock is at %d, want %d", c.name, clock.Time(), c.want)
@@ -115,7 +115,7 @@ func TestIdleTimeStartsAgainOnlyAfterAnOutage(t *testing.T) {
 		r.ends[client.TopicPartition{Topic: "in"}] = firstEnd
 		r.respond()
 		clear(r.ends)
-		r.expectAt(r.now.Add(quietInterval), "at the second listing")
+		r.expectAt(r.now.Add(idleListingInterval), "at the second listing")
 		r.respond()
 		if got := task.idle.since.Equal(r.now); got != want {
 			t.Errorf("after a listing with the end %d, idle time starts again: %v", firstEnd, got)
@@ -124,7 +124,7 @@ func TestIdleTimeStartsAgainOnlyAfterAnOutage(t *testing.T) {
 }
 
 func TestWhenTheInputsOfAnIdleTaskAreListedAgain(t *testing.T) {
-	for waited, want := range map[time.Duration]int{quietInterval - time.Millisecond: 0, quietInterval: 1} {
+	for waited, want := range map[time.Duration]int{idleListingInterval - time.Millisecond: 0, idleListingInterval: 1} {
 		r, _ := newIdleRig(t)
 		r.respond()
 		r.expectAt(r.now.Add(waited), "without input")

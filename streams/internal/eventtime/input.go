@@ -34,7 +34,7 @@ type Input struct {
 	records  []*client.Record
 	position int64 // the offset after everything that was added
 	decoded  bool  // whether headTime is known
-	headTime int64 // the event time of records[0]
+	headTime int64 // the event time of records[0] if decoded; Pop leaves it unchanged
 
 	time        int64 // the greatest timestamp processed, or -1
 	eventTime   int64 // the greatest of those that count
@@ -52,16 +52,19 @@ type Input struct {
 	hasRow func(key []byte) bool
 	keys   bufferedKeys
 
-	// tablesListed is the first offset that may have been written after the ends of the tables were listed.
-	tablesListed int64
-	arrivals     arrivals
-	delay        inputDelay
+	// firstUnlistedOffset is an offset of this input, not of a table: the first that may have been written after the
+	// ends of its tables were listed. The records from there on wait for the next listing. It is 0 before the first
+	// listing. It is math.MaxInt64 if no record needs one, because the input has no direct table, max.task.idle.ms is
+	// negative, or the task has no Thread.
+	firstUnlistedOffset int64
+	arrivals            arrivals
+	delay               inputDelay
 }
 
 // AddInput adds a partition that is read from a committed offset on.
 func (t *Task) AddInput(config InputConfig, start client.OffsetAndMetadata) *Input {
 	in := &Input{InputConfig: config, task: t, index: len(t.inputs), position: start.Offset, droppedTime: -1,
-		tablesListed: math.MaxInt64, delay: inputDelay{waitFrom: math.MaxInt64, newFrom: math.MaxInt64}}
+		firstUnlistedOffset: math.MaxInt64, delay: inputDelay{waitFrom: math.MaxInt64, newFrom: math.MaxInt64}}
 	in.time, _ = decodeMetadata(start.Metadata)
 	t.inputs = append(t.inputs, in)
 	if config.Awaited {
@@ -88,7 +91,7 @@ func (in *Input) Add(records []*client.Record) {
 	if in.delay.applies {
 		in.delay.noteFetch(records)
 	}
-	in.noteSpan(records)
+	in.noteFetchTimestamps(records)
 }
 
 // SetPosition notes that the consumer has passed transaction markers or aborted records. It reports whether
@@ -99,8 +102,9 @@ func (in *Input) SetPosition(offset int64) (moved bool) {
 	return moved
 }
 
-// SetCaughtUp notes whether all that the partition has is known to be fetched. Until then the task does not get
-// ahead of it. A Thread does this for its tasks.
+// SetCaughtUp notes whether the consumer is known to have fetched all that the partition has. While an input is empty
+// and not caught up, it may still get the oldest record, so the task waits for it unless IgnoreLag is set. A Thread
+// calls SetCaughtUp for its tasks.
 func (in *Input) SetCaughtUp(caughtUp bool) { in.caughtUp = caughtUp }
 
 // SetFull notes whether the partition is paused because its buffer is full.
@@ -144,7 +148,7 @@ func (in *Input) NextOffset() int64 {
 // Buffered returns the number of offsets that are fetched and not processed.
 func (in *Input) Buffered() int64 { return in.position - in.NextOffset() }
 
-// hasBefore reports whether a record with a lower offset is buffered.
-func (in *Input) hasBefore(offset int64) bool {
+// hasRecordBefore reports whether a record with a lower offset is buffered.
+func (in *Input) hasRecordBefore(offset int64) bool {
 	return len(in.records) > 0 && in.records[0].Offset < offset
 }

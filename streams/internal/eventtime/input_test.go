@@ -31,7 +31,7 @@ func decodeHead(in *Input) {
 
 // take processes the first record of an input, whose timestamp counts and reaches the given clocks.
 func take(in *Input, clocks ...*Clock) (farAhead bool) {
-	in.task.Limit(in)
+	in.task.SetLimitsFor(in)
 	in.task.Begin(in)
 	in.task.KeepTime()
 	for _, c := range clocks {
@@ -53,7 +53,7 @@ func TestOnlyALaterOffsetMovesThePosition(t *testing.T) {
 
 func TestRecordIsNotBeforeItsOwnOffset(t *testing.T) {
 	for offset, want := range map[int64]bool{0: false, 1: true} {
-		if got := addInput(newTask(), InputConfig{}, 10).hasBefore(offset); got != want {
+		if got := addInput(newTask(), InputConfig{}, 10).hasRecordBefore(offset); got != want {
 			t.Errorf("the record at offset 0 is before %d: %v", offset, got)
 		}
 	}

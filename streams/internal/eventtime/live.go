@@ -24,7 +24,8 @@ type liveness struct {
 	live bool
 	// byArrival is true while the order of arrival counts. With max.task.idle.ms a user has asked for timestamps.
 	byArrival bool
-	// observed is the time of the last round, and replayed that of the last round that brought history.
+	// observed is the time of the last round. replayed is that of the last round in which a fetch brought history, as
+	// replayMs defines it.
 	observed, replayed time.Time
 	replaying          bool // whether the current round brings history
 }
@@ -33,10 +34,11 @@ type liveness struct {
 type arrivals struct {
 	// list has the arrivals of the records that are not processed, as far as they came while the task was live.
 	list []arrival
-	// emptyAt is when the partition was last seen to have no further record. That was true at some time since
-	// emptySince, the round before.
+	// emptyAt is the last round in which the partition had no further record. The consumer's lag comes from an earlier
+	// fetch response, so the partition was really empty at some time between emptySince, the round before, and emptyAt.
 	emptyAt, emptySince time.Time
-	// processedAt is a moment whose records are all processed, and pending the next such moment with its end.
+	// The task has processed all records that the partition was known to have at processedAt. pendingAt is a later
+	// moment, when the partition ended at pendingEnd. It becomes processedAt once the task has reached that offset.
 	processedAt, pendingAt time.Time
 	pendingEnd             int64
 	greatestMs             int64 // the greatest record timestamp at the edge of a fetch
@@ -45,14 +47,16 @@ type arrivals struct {
 	ages   ages
 }
 
-// arrival is a range of offsets that appeared between two rounds, after and seen. They were not written before earliest.
+// arrival is the offsets [from, to), which the thread first saw in the round at seen. The partition did not seem to
+// have them in the round at after, and they were not written before earliest. Those two are the input's emptyAt and
+// emptySince at the time.
 type arrival struct {
 	from, to              int64
 	earliest, after, seen time.Time
 }
 
-// noteSpan looks for history in fetched records.
-func (in *Input) noteSpan(records []*client.Record) {
+// noteFetchTimestamps notes the newest timestamp of a fetch, and whether the fetch brings history; see replayMs.
+func (in *Input) noteFetchTimestamps(records []*client.Record) {
 	l := &in.task.liveness
 	from := max(in.arrivals.greatestMs, records[0].Timestamp.UnixMilli())
 	to := records[len(records)-1].Timestamp.UnixMilli()
@@ -122,18 +126,20 @@ func (in *Input) headArrival() *arrival {
 	return &a.list[0]
 }
 
-// processedAt returns a moment whose records the task has all processed. Those of a repartition topic include
-// what its writers had to read at that moment. The result is zero until the records from before the start are processed.
+// processedAt returns a moment such that the task has processed all records that the input had by then. For an awaited
+// input, that includes the results of all that its writers had to read at that moment. It is zero until the records
+// from before the task's start are processed. processedAt applies the input's pending watermarks.
 func (in *Input) processedAt() time.Time {
 	if in.upstream == nil {
 		return in.arrivals.processedAt
 	}
-	in.upstream.reach(in.NextOffset())
-	return in.upstream.reached.barrier.at
+	in.upstream.applyPending(in.NextOffset())
+	return in.upstream.reached.checkStart.at
 }
 
-// updateLiveness decides whether the input is live: all that was written before the start, before the last
-// history, or longer ago than within, is processed. A task with one input has nothing to decide.
+// updateLiveness decides whether the task's input is live. It is if, in every input, the task has processed the records
+// from before its start, those from before the last fetch of history, and those that arrived longer ago than within. A
+// task with one input has no order to choose, and never counts as live.
 func (t *Task) updateLiveness(now time.Time, within time.Duration, byArrival bool) {
 	l := &t.liveness
 	l.observed = now
@@ -144,7 +150,9 @@ func (t *Task) updateLiveness(now time.Time, within time.Duration, byArrival boo
 	l.live = len(t.inputs) > 1
 	for _, in := range t.inputs {
 		at := in.processedAt()
-		l.live = l.live && !at.IsZero() && !at.Before(l.replayed) && now.Sub(at) <= within
+		pastBacklog := !at.IsZero() && !at.Before(l.replayed)
+		keepsUp := now.Sub(at) <= within
+		l.live = l.live && pastBacklog && keepsUp
 	}
 	l.byArrival = l.live && byArrival
 }

@@ -17,13 +17,15 @@ type merge struct {
 type mergeGroup struct {
 	runners []Runner
 	merged  bool
-	// complete is false while a task that the thread was given has not started.
+	// complete is false while a task that the thread was given has not started, for example because it is restoring.
+	// That task may have the oldest record, so the other tasks of a merged group wait for it.
 	complete bool
 	times    []int64 // of each task's next record
 }
 
-// merges reports whether the tasks of a sub-topology must be merged. A thread that runs none of the processors
-// after them cannot know whether those use time, and assumes so.
+// merges reports whether the tasks of a sub-topology must be merged. If the only reason is processors without a store
+// downstream, that depends on whether one of those has used stream time. A thread that runs no task of such a processor
+// cannot know, and assumes that it has.
 func (t *Thread) merges(subtopology int) bool {
 	sub := &t.config.Layout.Subtopologies[subtopology]
 	mayUseTime := func(reader int) bool {

@@ -37,22 +37,25 @@ func encodeMetadata(partitionTime int64, entries map[string]int64) string {
 	return base64.StdEncoding.EncodeToString(b)
 }
 
-// decodeMetadata returns -1 and no clocks for text that is not in the format, such as the empty
+// decodeMetadata returns -1 and no entries for text that is not in the format, such as the empty
 // metadata that an offset reset leaves.
-func decodeMetadata(text string) (partitionTime int64, clocks map[string]int64) {
+func decodeMetadata(text string) (partitionTime int64, entries map[string]int64) {
 	b, err := base64.StdEncoding.DecodeString(text)
-	if err != nil || len(b) < 9 || b[0] < 1 || b[0] > metadataVersion {
+	if err != nil || len(b) < 9 {
+		return -1, nil
+	}
+	if version := b[0]; version < 1 || version > metadataVersion {
 		return -1, nil
 	}
 	partitionTime = max(int64(binary.BigEndian.Uint64(b[1:])), -1)
-	clocks = map[string]int64{}
+	entries = map[string]int64{}
 	for b = b[min(13, len(b)):]; len(b) >= 12; {
 		n := uint64(binary.BigEndian.Uint32(b))
 		if n > uint64(len(b)-12) {
 			break
 		}
-		clocks[string(b[4:4+n])] = int64(binary.BigEndian.Uint64(b[4+n:]))
+		entries[string(b[4:4+n])] = int64(binary.BigEndian.Uint64(b[4+n:]))
 		b = b[12+n:]
 	}
-	return partitionTime, clocks
+	return partitionTime, entries
 }

@@ -5,8 +5,15 @@ import (
 	"slices"
 )
 
-// Next returns the input whose first record is next, or nil if the task has to wait or that record is after
-// untilMs. An input whose first record is not decoded comes before all others.
+// Next returns the input whose head is to be processed next, or nil if the task has to wait or the oldest head is after
+// untilMs. An input whose head is not decoded comes before all others: the caller decodes that head and calls Next
+// again.
+//
+// Next starts with the oldest head that no repartition topic can still precede (choose), and then makes up to three
+// corrections. In live input, a lookup goes before a deletion of its row that arrived later (lookupBeforeDeletion), and
+// a row goes before a record that was sent after it (earlierRows). A row also goes first if a lookup needs it within
+// the tolerance (laterRows). The task waits if the chosen record is still delayed, or if rows of its tables are not
+// fetched yet.
 func (t *Task) Next(untilMs int64) *Input {
 	in, _ := t.choose()
 	if in == nil || !in.decoded {
@@ -15,8 +22,9 @@ func (t *Task) Next(untilMs int64) *Input {
 	if in.headTime > untilMs {
 		return nil
 	}
-	in = in.earlierRecord()
-	// Two inputs can each look up the table of the other.
+	in = in.lookupBeforeDeletion()
+	// The input that goes first may have tables of its own, so the corrections repeat. The loop is bounded because two
+	// inputs can each look up the table of the other.
 	for range t.inputs {
 		if in.records[0].Offset >= in.delay.waitFrom || in.waitsForTables() {
 			return nil
@@ -46,14 +54,18 @@ func (t *Task) NextTime() (timeMs int64, known bool) {
 		return in.headTime, in.decoded
 	}
 	pending := func(in *Input) bool {
-		return in.Level >= level && !in.passed() && (len(in.records) > 0 || !in.caughtUp)
+		hasMore := len(in.records) > 0 || !in.caughtUp
+		return in.Level >= level && !in.bypassed() && hasMore
 	}
-	return math.MaxInt64, level < len(t.frontiers) && !slices.ContainsFunc(t.inputs, pending)
+	return math.MaxInt64, level < len(t.levels) && !slices.ContainsFunc(t.inputs, pending)
 }
 
-// choose returns an input whose first record is not decoded, else the one whose first record is next by its
-// timestamp, or nil if the task has to wait. If that record waits for a watermark, the higher levels go on,
-// because the watermark may depend on them. level is the lowest one that does not wait.
+// choose returns an input whose head is not decoded, else the one whose head is next by its timestamp, or nil if the
+// task has to wait.
+//
+// If the oldest head waits for a watermark, choose tries the levels above that input's. On a cycle, the watermark may
+// depend on this task's own records of those levels, so it would never come if they waited too (invariant 2). level is
+// the lowest level that does not wait for a watermark.
 func (t *Task) choose() (in *Input, level int) {
 	for {
 		in = t.oldest(level)
@@ -67,7 +79,9 @@ func (t *Task) choose() (in *Input, level int) {
 	}
 }
 
-// oldest is choose for the inputs from a level up, without regard to what upstream tasks may still send.
+// oldest returns, among the inputs from a level up, one whose head is not decoded, or else the one with the oldest
+// head. It returns nil if there is no head, or if an empty input has records that are not fetched yet. It does not
+// consider what upstream tasks may still send.
 func (t *Task) oldest(level int) *Input {
 	var oldest *Input
 	wait := false
@@ -76,7 +90,7 @@ func (t *Task) oldest(level int) *Input {
 		case in.Level < level:
 		case len(in.records) == 0:
 			wait = wait || (!in.caughtUp && !t.config.IgnoreLag) // KIP-695
-		case in.passed():
+		case in.bypassed():
 		case !in.decoded:
 			return in
 		case oldest == nil || in.comesBefore(oldest):
@@ -91,32 +105,48 @@ func (t *Task) oldest(level int) *Input {
 
 // comesBefore compares the decoded first records of two inputs by their timestamps, with tables first.
 func (in *Input) comesBefore(other *Input) bool {
-	return in.headTime < other.headTime || (in.headTime == other.headTime && ((in.Table && !other.Table) || other.looksUp(in)))
+	if in.headTime != other.headTime {
+		return in.headTime < other.headTime
+	}
+	return (in.Table && !other.Table) || other.looksUp(in)
 }
 
-// admit returns the input to take a record from, if the oldest head is that of in. It returns nil if a
-// repartition topic may still get a record that must come first.
+// admit decides whether the head of in, the oldest one, may be processed in view of what the writers of the other
+// awaited inputs may still send (invariant 3). It returns in if so, another input whose head must be processed first,
+// or nil if the task has to wait. It applies the pending watermarks of the inputs that it examines.
+//
+// An awaited input that is empty may only be waiting for a slow writer, so in waits until the watermark of that input
+// covers its head.
+//
+// An awaited input that has records is normally represented by its head. That is not enough for a table that is looked
+// up, because several writers interleave their rows. Suppose that a record has the time 100, and the table's buffer has
+// rows at 200 and then 90. The lookup may need the row at 90, so admit returns the table, although its head is later. If
+// no such row is buffered, the record waits until a watermark shows that none will follow.
 func (t *Task) admit(in *Input) *Input {
 	for _, other := range t.awaited {
+		if other == in || other.Level < in.Level {
+			continue // invariant 2
+		}
 		// A live record waits only for its tables. A row that waited could be overtaken by a record that
 		// was sent after it with an older timestamp.
-		if other == in || other.Level < in.Level || (t.liveness.live && !in.looksUp(other)) {
+		if t.liveness.live && !in.looksUp(other) {
 			continue
 		}
 		u := other.upstream
-		u.reach(other.NextOffset())
+		u.applyPending(other.NextOffset())
 		switch {
-		case len(other.records) == 0, other.passed():
+		case len(other.records) == 0, other.bypassed():
 			if !u.reached.covers(in) {
 				return nil
 			}
 		case !other.LookedUp || in.LookedUp || other.NextOffset() >= u.orderedFrom:
-		// The rows of a table can be behind later ones, and a lookup must not miss them.
-		case u.lowest[0] <= in.headTime:
-			return other
+			// Comparing the heads was enough.
+		case u.minTimestamps[0] <= in.headTime:
+			return other // a row that the lookup may need is buffered
 		case u.fetched(other.position).covers(in):
+			// No such row is buffered, and none will follow.
 		case other.full:
-			return other
+			return other // fetching is paused, so waiting would never end
 		default:
 			return nil
 		}
@@ -124,7 +154,7 @@ func (t *Task) admit(in *Input) *Input {
 	return in
 }
 
-// blocked reports whether the next record waits for a watermark.
+// blocked reports whether the next record waits for a watermark. Like admit, it applies pending watermarks.
 func (t *Task) blocked() bool {
 	in := t.oldest(0)
 	return in != nil && in.decoded && t.admit(in) == nil
@@ -133,5 +163,5 @@ func (t *Task) blocked() bool {
 // UpdatesAhead reports whether the first record of an input is past the watermark of a level. A table that
 // it updates must then keep the row that it replaces, for the lookups that upstream tasks still send.
 func (t *Task) UpdatesAhead(in *Input, level int) bool {
-	return t.frontiers[level].limited() && in.headTime > t.watermark(level, in)
+	return t.levels[level].limited() && in.headTime > t.watermark(level, in)
 }

@@ -42,7 +42,7 @@ func TestWhenARecordStopsWaitingForRepartitionedRows(t *testing.T) {
 		return func(in *Input) { in.Advance(offset, timeMs) }
 	}
 	checkedAt := func(streamEnd int64) func(*Input) {
-		return func(in *Input) { in.upstream.complete(0, &barrier{eventTime: -1, ends: []int64{streamEnd}}) }
+		return func(in *Input) { in.upstream.complete(0, &checkStart{eventTime: -1, ends: []int64{streamEnd}}) }
 	}
 	orderedFrom := func(offset int64) func(*Input) {
 		return func(in *Input) { in.upstream.orderedFrom = offset }

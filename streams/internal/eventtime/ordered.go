@@ -7,10 +7,12 @@ import (
 	"barnabas/client"
 )
 
-// orderLinks tells the readers of each link from which offset it is in time order: always if it has one
-// writer, and otherwise since this thread has merged all its writers. Each record then raises the watermark itself,
-// and is late exactly if it would be without the repartition. It is called whenever the thread's tasks have changed,
-// before they process anything.
+// orderLinks tells the readers of each Immediate link from which offset the link is in time order. With one writer it
+// always is. With several, it is from the ends that it had when this thread began to merge all of them. From that
+// offset on, each record raises the watermark itself, without a check, and is late exactly if it would be without the
+// repartition; see mayHaveOvertaken for the exception.
+//
+// Process calls orderLinks whenever the thread's tasks have changed, before they process anything.
 func (t *Thread) orderLinks() {
 	for _, l := range t.config.Layout.Links {
 		if !l.Immediate {
@@ -45,13 +47,14 @@ func inputsOf(l *Link, tasks []*Task) (inputs []*Input) {
 	return inputs
 }
 
-// spread reports whether the tasks of some sub-topology upstream of reader are not merged in this thread, or are
-// on a cycle.
-func (t *Thread) spread(reader int) bool {
+// mayOutrunWriters reports whether the tasks of reader can get far ahead of an upstream task. They can if a link
+// upstream of them is on a cycle, or has several writers that are not all merged in this thread.
+func (t *Thread) mayOutrunWriters(reader int) bool {
 	return slices.ContainsFunc(t.config.Layout.into(reader), func(l *Link) bool {
 		writers := int(t.config.Layout.Subtopologies[l.Writer].Tasks)
 		apart := t.assigned[l.Writer] < writers || !t.merge.merged[l.Writer]
-		return l.Cyclic || (writers > 1 && apart) || t.spread(l.Writer)
+		unmerged := writers > 1 && apart
+		return l.Cyclic || unmerged || t.mayOutrunWriters(l.Writer)
 	})
 }
 
@@ -65,7 +68,8 @@ func (t *Thread) listOrderedFrom(l *Link) {
 	for p := range l.Partitions {
 		partitions = append(partitions, client.TopicPartition{Topic: l.Topic, Partition: p})
 	}
-	// What the thread has sent with only some of the writers must be before the ends.
+	// Records that the thread sent while it ran only some of the writers are not in time order, and may still be in the
+	// producer's buffer. The flush puts them before the ends that are listed.
 	if err := t.host.Flush(listTimeout); err != nil {
 		return
 	}

@@ -10,17 +10,17 @@ import (
 	"barnabas/client"
 )
 
-// Java and release 0.2 ignore the entries in which a task publishes its progress. A task leaves out entries that
-// would exceed 4,096 bytes, which only delays results.
+// Java and release 0.2 ignore the entries in which a task publishes its progress. If they exceed MaxMetadataBytes, a
+// task leaves out optional ones, provided that the rest then fits; see fitEntries.
 
 // The names of entries in the metadata of committed offsets. No operator's name has a slash in front.
 const (
-	// releasedPrefix starts the names of releasedEntry.
+	// releasedPrefix starts the names of releasedEntry. The stored word says that results are held back, and the value
+	// is the time after which they are. So it is also the time up to which they are released.
 	releasedPrefix = "/held"
 	// timeEntry is the task's event time, if that is below its stream time.
 	timeEntry = "/time"
-	// dueEntry is the number of times at which stream-time punctuators still have to be called. Its short
-	// name has the first of them.
+	// dueEntry is the number of times at which stream-time punctuators still have to be called.
 	dueEntry = "/due"
 	// sentPrefix and the name of a repartition topic name the clock of the records sent to it.
 	sentPrefix = "/sent/"
@@ -37,8 +37,21 @@ func releasedEntry(level int) string {
 	return releasedPrefix + "/" + strconv.Itoa(level)
 }
 
-// ShortName returns a short name for an entry, since brokers limit the size of the metadata. The short name of a
-// clock has its greatest timestamp, if the clock is behind that.
+// seenEntry names the greatest timestamp that a clock has seen. Only a clock that is behind that has such an entry.
+func seenEntry(clock string) string { return ShortName(clock) }
+
+// firstDueEntry names the first of the times that dueEntry counts.
+func firstDueEntry() string { return ShortName(dueEntry) }
+
+// isClockEntry reports whether an entry has the time of a Clock.
+func isClockEntry(name string) bool {
+	ofTask := name == timeEntry || name == dueEntry || strings.HasPrefix(name, releasedPrefix)
+	return !ofTask && !strings.HasPrefix(name, ShortPrefix)
+}
+
+// ShortName derives the name of an entry from a longer text, since brokers limit the size of the metadata. The result
+// is a name of its own, not an alias: if name is an entry too, the two have different values, as with seenEntry and
+// firstDueEntry.
 func ShortName(name string) string {
 	return ShortPrefix + strconv.FormatUint(uint64(crc32.ChecksumIEEE([]byte(name))), 36)
 }
@@ -98,20 +111,20 @@ func (t *Task) Resume(p Progress) {
 	}
 	t.committed = p.Entries
 	for name, time := range p.Entries {
-		if name != timeEntry && name != dueEntry && !strings.HasPrefix(name, releasedPrefix) && !strings.HasPrefix(name, ShortPrefix) {
+		if isClockEntry(name) {
 			t.clock(name).Recover(time)
 		}
 	}
 	for _, in := range t.awaited {
 		in.upstream.reached.time = p.Released(in.Level)
 	}
-	for level := range t.frontiers {
+	for level := range t.levels {
 		if released := p.Released(level); len(t.awaited) > 0 && released < p.EventTime {
-			t.frontiers[level] = frontierAt(released)
+			t.levels[level] = limitAt(released)
 		}
 	}
 	if t.Ahead() {
-		first, known := p.Entries[ShortName(dueEntry)]
+		first, known := p.Entries[firstDueEntry()]
 		if calls := p.Entries[dueEntry]; known && calls > 0 {
 			t.due.times = []int64{first}
 			t.due.spreadOver(first, p.EventTime, calls-1)
@@ -121,8 +134,9 @@ func (t *Task) Resume(p Progress) {
 	}
 }
 
-// Entries returns what ProgressOf reads, apart from the stream time. unfinished is true if results that are
-// due have not been sent yet.
+// Entries returns the metadata entries to commit, from which ProgressOf reads all but the stream time. unfinished is
+// true if results that are due have not been sent yet. A level without a limit is then published as released up to just
+// before the event time, so that a downstream check goes on waiting for those results.
 func (t *Task) Entries(unfinished bool) map[string]int64 {
 	entries := map[string]int64{}
 	for name, c := range t.clocks {
@@ -130,20 +144,22 @@ func (t *Task) Entries(unfinished bool) map[string]int64 {
 			entries[name] = c.time
 		}
 		if c.used && c.seen > c.time {
-			entries[ShortName(name)] = c.seen
+			entries[seenEntry(name)] = c.seen
 		}
 	}
-	// ProgressOf takes the stream time from the inputs, which also count the rows that were taken early.
+	// Without timeEntry, ProgressOf takes the greatest time of the inputs as the event time. That is too high if an
+	// input has processed a timestamp that does not count, even in a row that was taken early and is not in streamTime
+	// yet.
 	if t.eventTime < t.streamTime || slices.ContainsFunc(t.inputs, func(in *Input) bool { return t.eventTime < in.time }) {
 		entries[timeEntry] = t.eventTime
 	}
 	if n := len(t.due.times); n > 0 {
 		entries[dueEntry] = int64(n)
-		entries[ShortName(dueEntry)] = t.due.times[0]
+		entries[firstDueEntry()] = t.due.times[0]
 	}
-	for level, f := range t.frontiers {
-		if f.limited() {
-			entries[releasedEntry(level)] = f.released
+	for level, l := range t.levels {
+		if l.limited() {
+			entries[releasedEntry(level)] = l.released
 		} else if unfinished {
 			entries[releasedEntry(level)] = max(t.eventTime-1, -1)
 		}
@@ -152,9 +168,12 @@ func (t *Task) Entries(unfinished bool) map[string]int64 {
 	return entries
 }
 
-// fitEntries removes entries until the metadata fits into MaxMetadataBytes, if removing can achieve that. It
-// removes only those whose absence delays results: a reader without a sent time waits for the end of its check,
-// and a restarted clock without its greatest timestamp waits for the next record.
+// fitEntries removes optional entries until the metadata fits into MaxMetadataBytes. If it would not fit even without
+// all of them, fitEntries removes nothing, and the commit succeeds only if the broker's limit is higher.
+//
+// A missing sent time or seenEntry only delays results: the reader waits for the end of its check, and a restarted
+// clock waits for the next record. Without firstDueEntry, a restarted task estimates the time of the first postponed
+// call too, as it does those of the others.
 func fitEntries(entries map[string]int64) {
 	excess := base64.StdEncoding.DecodedLen(MetadataBytes(entries) - MaxMetadataBytes)
 	if excess <= 0 {

@@ -139,7 +139,7 @@ func (r runner) ProcessUntil(limit int, untilMs int64) (n int, _ error) {
 			in.SetHeadTime(in.Head().Timestamp.UnixMilli())
 			continue
 		}
-		r.task.Limit(in)
+		r.task.SetLimitsFor(in)
 		r.task.Begin(in)
 		r.task.KeepTime()
 		r.rig.order = append(r.rig.order, record(in.Topic, in.headTime))

@@ -9,25 +9,31 @@ import (
 // allows for a producer that lingers, or commits, for 100 ms.
 const sendingSlack = 250 * time.Millisecond
 
-// precedes reports whether the records were seen while the partition of other ones did not have those yet.
+// precedes reports whether the records of a were seen no later than a round in which the partition of other did not
+// have its records yet.
 func (a *arrival) precedes(other *arrival) bool { return !a.seen.After(other.after) }
 
-// earlierRecord returns a stream whose first record must come before the first one of a table, or else that table.
-func (in *Input) earlierRecord() *Input {
+// lookupBeforeDeletion returns the input to take instead of in, which is usually in itself.
+//
+// Suppose that a live record arrives and waits for the ends of its tables. Meanwhile a deletion of its row arrives with
+// an older timestamp. By timestamps the deletion would go first, and the record would lose a row that existed when it
+// was sent. So if the head of in is such a deletion, the result is the stream of that record.
+func (in *Input) lookupBeforeDeletion() *Input {
 	t := in.task
 	if !t.liveness.byArrival || in.records[0].Value != nil {
 		return in
 	}
 	for _, stream := range t.inputs {
-		if stream.decoded && stream.Level >= in.Level && stream.looksUp(in) && in.deletesRowOf(stream) && t.admit(stream) == stream {
+		hasLookup := stream.decoded && stream.Level >= in.Level && stream.looksUp(in)
+		if hasLookup && in.deletesRowOf(stream) && t.admit(stream) == stream {
 			return stream
 		}
 	}
 	return in
 }
 
-// deletesRowOf reports whether the first record deletes the row of a stream's first record, and has arrived after it.
-// That record may only be waiting for the ends of its tables, which must not cost it its row.
+// deletesRowOf reports whether the head of in, a direct input, is a tombstone for the key of a stream's head, and has
+// arrived after that head.
 func (in *Input) deletesRowOf(stream *Input) bool {
 	row := in.records[0]
 	if row.Value != nil || in.upstream != nil || !bytes.Equal(row.Key, stream.records[0].Key) {
@@ -38,14 +44,16 @@ func (in *Input) deletesRowOf(stream *Input) bool {
 	return rowArrival != nil && recordArrival != nil && recordArrival.precedes(rowArrival)
 }
 
-// earlierRows returns a table whose first row was sent before the first record of in, or nil.
+// earlierRows returns a table of in whose head was sent before the head of in, or nil. In live input such a row goes
+// first, whatever its timestamp (invariant 4).
 func (in *Input) earlierRows() *Input {
 	t := in.task
 	if !t.liveness.byArrival {
 		return nil
 	}
 	for _, tb := range in.tables {
-		if tb.decoded && tb.Level >= in.Level && tb.sentBefore(in) && t.admit(tb.Input) == tb.Input {
+		sentFirst := tb.decoded && tb.Level >= in.Level && tb.sentBefore(in)
+		if sentFirst && t.admit(tb.Input) == tb.Input {
 			return tb.Input
 		}
 	}
@@ -85,6 +93,8 @@ func (tb table) sentBefore(stream *Input) bool {
 	// Neither sign moves a deletion ahead, because that could cost a result.
 	sentAt := record.Timestamp.Add(stream.arrivals.ages.behind(&tb.arrivals.ages))
 	recordAge := recordArrival.earliest.Sub(sentAt)
-	disagree := rowAge <= maxLiveLag && (row.Timestamp.Before(sentAt) || recordAge-sendingSlack > rowAge+max(rowAge, 0))
+	olderWithoutSkew := row.Timestamp.Before(sentAt)
+	recordLooksTooOld := recordAge-sendingSlack > rowAge+max(rowAge, 0)
+	disagree := rowAge <= maxLiveLag && (olderWithoutSkew || recordLooksTooOld)
 	return disagree && row.Offset < tb.listedEnd && row.Value != nil
 }

@@ -41,5 +41,7 @@ func (a *ages) behind(other *ages) time.Duration {
 	if min(a.samples, other.samples) < minSamples || skew <= skewMargin {
 		return 0
 	}
-	return skew + min(skew, sendingSlack) // too much only gives a newer row, and too little none
+	// The margin errs on the high side. An estimate that is too high only gives a lookup a newer row, but one that is
+	// too low can leave it without a row.
+	return skew + min(skew, sendingSlack)
 }

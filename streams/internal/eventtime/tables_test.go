@@ -22,7 +22,7 @@ func TestWhenARecordWaitsForItsTableAndWhenThatIsListed(t *testing.T) {
 		r := newLookupRig(t)
 		r.fetch("events", 10)
 		events := r.tasks[0].inputs[0]
-		events.tablesListed = c.before
+		events.firstUnlistedOffset = c.before
 		events.tables[0].listedEnd = c.end
 		r.tables.started = r.now.Add(-c.ago)
 		if waits, lists := events.waitsForTables(), r.needsListing(events); waits != c.waits || lists != c.lists {

@@ -36,27 +36,28 @@ type Task struct {
 	awaited []*Input // those of the inputs that have an upstream
 	leading []*Input // those whose rows may be taken ahead of their lookups
 
-	streamTime int64 // the greatest timestamp processed; -1 before the first record
-	eventTime  int64 // the greatest of those that count (invariant 5)
-	// before is the stream time before the current record, and kept is set by KeepTime.
-	before int64
-	kept   bool
-	// early is true if the current record is taken ahead of older ones, and the stream time leaves it out.
-	early bool
-	// dropped is true while an input has a dropped timestamp that the stream time lacks.
-	dropped bool
+	streamTime int64 // see StreamTime
+	eventTime  int64 // the greatest timestamp processed that counts (invariant 5), even if it was taken early
+	// streamTimeBefore is the stream time before the current record, and timeKept is set by KeepTime.
+	streamTimeBefore int64
+	timeKept         bool
+	// takenEarly is true if the current record is taken ahead of older ones, and the stream time leaves it out.
+	takenEarly bool
+	// hasDroppedTime is true while an input has a dropped timestamp that the stream time lacks.
+	hasDroppedTime bool
 	// usesTime is true once a processor has shown that it depends on stream time.
 	usesTime bool
 
-	frontiers []frontier // by level
-	clocks    map[string]*Clock
+	levels []levelLimit // by level
+	clocks map[string]*Clock
 	// committed has the entries that the task started with, for the clocks that operators create.
 	committed map[string]int64
 	timers    []*timer
 	due       dueTimes
-	// spread is true if the task can get far ahead of its upstream tasks, because they run in several
-	// threads or on a cycle. Only then do punctuators wait for the watermark.
-	spread bool
+	// mayOutrunWriters is true if the task can get far ahead of its upstream tasks, because they run in several threads
+	// or on a cycle. Stream-time punctuators then wait for the watermark. They can also wait while it is false; see
+	// timersWait.
+	mayOutrunWriters bool
 
 	liveness liveness
 	idle     idleness
@@ -68,14 +69,15 @@ func NewTask(config TaskConfig, now time.Time) *Task {
 	t := &Task{config: config, streamTime: -1, eventTime: -1, clocks: map[string]*Clock{},
 		idle: idleness{since: now, capped: !config.TestClock}}
 	for range max(config.Levels, 1) {
-		t.frontiers = append(t.frontiers, frontierAt(unlimited))
+		t.levels = append(t.levels, limitAt(unlimited))
 	}
 	return t
 }
 
 func (t *Task) name() string { return fmt.Sprintf("%d_%d", t.config.Subtopology, t.config.Partition) }
 
-// StreamTime returns the greatest timestamp that the task has processed, or -1.
+// StreamTime returns the greatest timestamp that the task has processed, or -1. It leaves out a record with takenEarly
+// until the task is not Ahead, and a record that Drop has removed until the task is drained.
 func (t *Task) StreamTime() int64 { return t.streamTime }
 
 // NoteUse notes that a processor depends on stream time.
@@ -86,44 +88,47 @@ func (t *Task) Awaits() bool { return len(t.awaited) > 0 }
 
 // Begin starts the processing of the first record of an input.
 func (t *Task) Begin(in *Input) {
-	t.before = t.streamTime
-	t.kept = false
+	t.streamTimeBefore = t.streamTime
+	t.timeKept = false
 	// A row that is taken early must not make a punctuator run before the records that it has overtaken.
-	t.early = in.leads() && t.inTimeOrder()
-	if !t.early {
+	t.takenEarly = in.leads() && !t.nextMayOutrunWriters()
+	if !t.takenEarly {
 		t.streamTime = max(t.streamTime, in.headTime)
 	}
 }
 
 // KeepTime notes that the timestamp of the current record can outlast it: it has reached a store, a clock or
 // a processor.
-func (t *Task) KeepTime() { t.kept = true }
+func (t *Task) KeepTime() { t.timeKept = true }
 
 // Skip removes the record of Begin, which has failed.
 func (t *Task) Skip(in *Input) {
-	t.streamTime = t.before
+	t.streamTime = t.streamTimeBefore
 	in.Pop()
 }
 
 // End removes the record of Begin, which has succeeded. It reports whether the record has taken the event
 // time far past the wall clock.
 func (t *Task) End(in *Input, nowMs int64) (farAhead bool) {
-	in.Pop()
+	in.Pop() // in.headTime remains that of the removed record
 	in.time = max(in.time, in.headTime)
 	farAhead = in.headTime-nowMs > farAheadMs
 	t.updateIdleCap(in.headTime - nowMs)
-	kept := t.kept || t.HasStreamTimers()
+	kept := t.timeKept || t.HasStreamTimers()
+	// Invariant 5. After a repartition, the event time can raise the watermark. A record with a wrong timestamp that no
+	// operator has kept must not do that. A task without awaited inputs has no such watermark, and counts every record.
 	if kept || len(t.awaited) == 0 {
 		in.eventTime = max(in.eventTime, in.headTime)
 		t.eventTime = max(t.eventTime, in.headTime)
 	}
-	if len(t.timers) > 0 && !t.early && t.timersWait() && in.headTime > t.frontiers[0].limit {
+	mayPunctuate := len(t.timers) > 0 && !t.takenEarly
+	if mayPunctuate && t.timersWait() && in.headTime > t.levels[0].limit {
 		t.due.note(in.headTime)
 	}
-	if t.early {
-		t.countEarly()
+	if t.takenEarly {
+		t.countEarlyRecords()
 	}
-	if t.dropped {
+	if t.hasDroppedTime {
 		t.countDropped()
 	}
 	return kept && farAhead
@@ -134,12 +139,13 @@ func (t *Task) End(in *Input, nowMs int64) (farAhead bool) {
 func (t *Task) Drop(in *Input, timestampMs int64) {
 	in.Pop()
 	in.droppedTime = max(in.droppedTime, timestampMs)
-	t.dropped = true
+	t.hasDroppedTime = true
 	t.countDropped()
 }
 
-// countDropped raises the stream time to the dropped timestamps, as in Kafka Streams, once no record is left
-// that they could overtake.
+// countDropped raises the stream time to the timestamps that Drop has removed, since Kafka Streams counts filtered
+// records too. It waits until the task is drained, because those records were removed out of turn, and older ones may
+// still be unprocessed.
 func (t *Task) countDropped() {
 	if !t.Drained() {
 		return
@@ -148,7 +154,7 @@ func (t *Task) countDropped() {
 		in.time = max(in.time, in.droppedTime)
 		t.streamTime = max(t.streamTime, in.droppedTime)
 	}
-	t.dropped = false
+	t.hasDroppedTime = false
 }
 
 // Drained reports whether all inputs are caught up and all their records are processed.

@@ -14,14 +14,14 @@ func TestCompleteCheckRaisesTheWatermarkOnlyToTimestampsThatCount(t *testing.T) 
 	for i, timestamp := range []int64{10, 9000} {
 		direct.Add([]*client.Record{{Offset: int64(i)}})
 		direct.SetHeadTime(timestamp)
-		task.Limit(direct)
+		task.SetLimitsFor(direct)
 		task.Begin(direct)
 		if timestamp == 10 {
 			task.KeepTime()
 		}
 		task.End(direct, 0)
 	}
-	awaited.upstream.complete(0, task.newBarrier(time.Time{}))
+	awaited.upstream.complete(0, task.newCheckStart(time.Time{}))
 	if got := task.watermark(0, nil); got != 10 || task.StreamTime() != 9000 {
 		t.Errorf("the watermark is %d and the stream time %d, want 10 and 9000", got, task.StreamTime())
 	}

@@ -49,6 +49,9 @@ type Job interface {
 	Deliver(f func())
 }
 
+// isCancelled reports whether a job is cancelled, which also makes its requests fail.
+func isCancelled(job Job) bool { return !job.Sleep(0) }
+
 // Logger is the part of a *slog.Logger that a Thread uses.
 type Logger interface {
 	Info(message string, args ...any)
@@ -89,8 +92,8 @@ type Thread struct {
 	tasks   []*Task // of the runners
 	// assigned has the number of tasks that the thread was given, by sub-topology. Some may not have started.
 	assigned []int
-	// arranged is false from a change of the tasks until the fields below follow it.
-	arranged bool
+	// grouped is false from a change of the tasks until the fields below follow it.
+	grouped bool
 	// liveWithin has, by sub-topology, how long live input can take until it is processed.
 	liveWithin []time.Duration
 
@@ -100,7 +103,7 @@ type Thread struct {
 	orderedFrom map[*Link]map[client.TopicPartition]int64
 	tables      tableListing
 	delay       delay
-	quiet       quiet
+	idleListing idleListing
 }
 
 // NewThread returns a Thread without tasks.
@@ -125,24 +128,24 @@ func (t *Thread) SetTasks(runners []Runner, assigned []int) {
 	for _, r := range runners {
 		t.tasks = append(t.tasks, r.Time())
 		if !slices.Contains(before, r.Time()) {
-			t.adopt(r.Time())
+			t.initTask(r.Time())
 		}
 	}
 	if slices.ContainsFunc(before, func(task *Task) bool { return !slices.Contains(t.tasks, task) }) {
 		clear(t.orderedFrom) // other threads may now write the links
 	}
 	t.checks.stop()
-	t.arranged = false
+	t.grouped = false
 }
 
-// adopt makes a task that has just started wait for what only a Thread can tell it.
-func (t *Thread) adopt(task *Task) {
+// initTask makes a task that has just started wait for what only a Thread can tell it.
+func (t *Thread) initTask(task *Task) {
 	task.idle.knownUntil = t.host.Now()
 	delayed := t.config.MaxTaskIdle > 0 && (len(task.inputs) > 1 || t.config.Layout.Subtopologies[task.config.Subtopology].Merged)
 	for _, in := range task.inputs {
 		in.delay.applies = delayed
 		if t.config.MaxTaskIdle >= 0 && slices.ContainsFunc(in.tables, table.direct) {
-			in.tablesListed = 0
+			in.firstUnlistedOffset = 0
 		}
 	}
 }
@@ -155,21 +158,21 @@ func (t *Thread) tasksOf(subtopology int) []*Task {
 // Process lets the tasks process records until each has had its share or the turn is over. The next call continues
 // with the next task. busy is true if the thread should come back without waiting for records.
 func (t *Thread) Process() (busy bool, err error) {
-	if !t.arranged || t.mergesChanged() {
+	if !t.grouped || t.mergesChanged() {
 		t.groupTasks()
 		t.groupReaders()
 		t.orderLinks()
-		t.arranged = true
+		t.grouped = true
 	}
 	t.observe()
-	t.followDelay()
+	t.updateDelay()
 	t.startChecks()
 	busy, err = t.merge.process(t.config.BatchRecords)
 	if err != nil {
 		return false, err
 	}
 	t.listTables()
-	t.followQuiet()
+	t.updateIdleListing()
 	return busy, nil
 }
 
@@ -245,10 +248,14 @@ func listAll(cluster Cluster, spec client.OffsetSpec, partitions []client.TopicP
 func (t *Thread) listEnds(partitions []client.TopicPartition, apply func(ends map[client.TopicPartition]int64)) {
 	config := t.config
 	t.host.Go(listTimeout, func(job Job) {
-		retry := job.Now().Add(listTimeout)
+		retryAt := job.Now().Add(listTimeout)
 		ends, err := job.ListOffsets(config.EndOfInput, partitions)
-		if err != nil && job.Sleep(retry.Sub(job.Now())) {
-			config.Log.Warn("records wait because the end of an input is unknown", "error", err)
+		if err != nil {
+			// The thread can list again as soon as it has the result, so this sleep is the backoff between attempts.
+			cancelled := !job.Sleep(retryAt.Sub(job.Now()))
+			if !cancelled {
+				config.Log.Warn("records wait because the end of an input is unknown", "error", err)
+			}
 		}
 		job.Deliver(func() { apply(ends) })
 	})

@@ -35,7 +35,7 @@ func TestWhichPunctuatorsAreDueAndInWhichOrder(t *testing.T) {
 func TestOnlyARecordPastTheWatermarkPostponesACall(t *testing.T) {
 	for timestamp, want := range map[int64][]int64{100: {200}, 101: {101, 200}} {
 		in := awaitedAt100(200, timestamp)
-		in.task.SetSpread(true)
+		in.task.SetMayOutrunWriters(true)
 		in.task.ScheduleStreamTime(0, 10, func(int64) {})
 		take(in)
 		take(in)
@@ -79,7 +79,7 @@ func TestAtWhichCallAReleaseStops(t *testing.T) {
 		task := newTask()
 		task.ScheduleStreamTime(c.level, 10, func(int64) {})
 		task.due.note(150)
-		task.frontiers[0] = frontier{limit: c.released, released: c.released, goal: c.goal}
+		task.levels[0] = levelLimit{limit: c.released, released: c.released, goal: c.goal}
 		if got := task.nextCall(); got != c.want {
 			t.Errorf("%s: it stops at %d, want %d", c.name, got, c.want)
 		}

@@ -10,7 +10,7 @@ import (
 // key's first later row within a tolerance (invariant 7). A table keeps the rows that later ones replace, so the
 // task can apply those later rows before the record.
 //
-// Direct inputs that depend on the same table move ahead with its rows. Updates past the watermark bypass the
+// Direct inputs that depend on the same table move ahead with its rows. Updates past the watermark skip the
 // cache, so that a restoration derives the same saved rows.
 
 // Lookups says which rows a lookup after a repartition finds.
@@ -30,8 +30,9 @@ func (in *Input) MayLead(tied []*Input, hasRow func(key []byte) bool) {
 	in.task.leading = append(in.task.leading, in)
 }
 
-// HidesRows reports whether a lookup by a record must ignore updates, and if so, those after which time. Updates
-// up to the watermark count even for an older record: they were there before its upstream task read it.
+// HidesRows reports whether a lookup by a record must ignore the table's later updates, and if so, those after which
+// time. hasRow says whether the key has a row at present. Updates up to the watermark count even for an older record,
+// because they were there before the record's upstream task read it.
 func (t *Task) HidesRows(level int, timestampMs int64, hasRow bool) (afterMs int64, hides bool) {
 	if t.config.Lookups.LiveLatest && t.liveness.live && hasRow {
 		return 0, false
@@ -39,17 +40,24 @@ func (t *Task) HidesRows(level int, timestampMs int64, hasRow bool) (afterMs int
 	return max(timestampMs, t.watermark(level, nil)), true
 }
 
-// mayHaveOvertaken reports whether an older record may follow the first one of an ordered input and need a row that
-// has been replaced. The writers' thread orders only what it has fetched, and one broker can respond after another.
-// So for recent records the watermark of a task with such lookups moves only with checks.
+// mayHaveOvertaken reports whether the head of an ordered link may still be followed by an older record that needs a
+// replaced row.
+//
+// The writers' thread orders only what it has fetched, and one broker can respond later than another. So a recent
+// record can reach the link before an older one. If the first raised the watermark, the lookup of the second would get
+// a row from its future. In a task whose tables keep replaced rows, recent records therefore leave the watermark to the
+// checks.
 func (in *Input) mayHaveOvertaken() bool {
 	t := in.task
 	return t.config.KeepsEarlier && (t.liveness.live || t.liveness.observed.UnixMilli()-in.headTime <= maxLiveLag.Milliseconds())
 }
 
-// LastTolerated returns the greatest timestamp of a later row that a record may find if its key has no row. In live
-// input every row that has arrived is about as old as the record, whatever the clocks say. A record behind the watermark
-// was sent no earlier than that.
+// LastTolerated returns the greatest timestamp of a later row that a record may find if its key has no row at the
+// record's time.
+//
+// In live input any tolerance above 0 has no bound, because every row that has arrived is about as old as the record,
+// whatever the producers' clocks say. In a backlog the tolerance counts from the record's timestamp, or from the
+// watermark if that is later, since the record was sent no earlier than the watermark.
 func (t *Task) LastTolerated(timestampMs int64) int64 {
 	tolerance := t.config.Lookups.ToleranceMs
 	if t.liveness.live && tolerance > 0 {
@@ -59,25 +67,38 @@ func (t *Task) LastTolerated(timestampMs int64) int64 {
 	return sentMs + min(tolerance, math.MaxInt64-sentMs)
 }
 
-// follows reports whether a table's rows can be taken ahead of the input's records.
-func (in *Input) follows(rows *Input) bool {
-	return in.task.config.Lookups.ToleranceMs > 0 && rows.tied != nil && rows.Level >= in.Level && !slices.Contains(rows.tied, in)
+// mayBeLedBy reports whether a table's rows can be taken ahead of the input's records.
+func (in *Input) mayBeLedBy(rows *Input) bool {
+	mayLead := in.task.config.Lookups.ToleranceMs > 0 && rows.tied != nil
+	return mayLead && rows.Level >= in.Level && !slices.Contains(rows.tied, in)
 }
 
-// laterRows returns an input that goes first because a table may have the first row of a key within the tolerance of
-// the first record of in, or nil. wait is true if more rows must be fetched to know that. Only the rows up to the listed
-// end count, so the record does not wait for rows that are still to come.
+// laterRows returns the input to take before the head of in, so that the head's lookup finds a later row within the
+// tolerance (invariant 7), or nil.
 //
-// Each row that is taken early bypasses the cache and saves the row that it replaces, so none is taken without need.
+// Suppose that a record has the time 100, its key has no row, and the table's buffer has a row for that key at 150,
+// within the tolerance. By timestamps the record would go first and find nothing. So the table goes first, one row a
+// call, until the key has a row. If an input that is tied to the table has an older head, that input is returned
+// instead.
+//
+// wait is true if more rows must be fetched to decide. Only the rows up to the listed end count, so the record does not
+// wait for rows that are not written yet.
+//
+// Each row that is taken early skips the cache and saves the row that it replaces, so none is taken without need.
 func (in *Input) laterRows() (first *Input, wait bool) {
 	key := in.records[0].Key
 	for _, tb := range in.tables {
-		if !tb.decoded || !in.follows(tb.Input) || tb.headTime-in.headTime > in.task.config.Lookups.ToleranceMs || tb.records[0].Offset >= tb.listedEnd {
+		if !tb.decoded || !in.mayBeLedBy(tb.Input) {
+			continue
+		}
+		pastTolerance := tb.headTime-in.headTime > in.task.config.Lookups.ToleranceMs
+		if pastTolerance || tb.records[0].Offset >= tb.listedEnd {
 			continue
 		}
 		complete := tb.indexRowsFor(in)
 		buffered := tb.keys.mayHave(key, tb.NextOffset())
-		if (!buffered && complete) || tb.hasRow(key) || tb.deletesVisibly(in) {
+		noLaterRow := !buffered && complete
+		if noLaterRow || tb.hasRow(key) || tb.deletesVisibly(in) {
 			continue
 		}
 		if !buffered && !tb.full && !tb.caughtUp {
@@ -89,7 +110,7 @@ func (in *Input) laterRows() (first *Input, wait bool) {
 				first = tied
 			}
 		}
-		first = first.earlierRecord()
+		first = first.lookupBeforeDeletion()
 		if first != in {
 			return first, false
 		}
@@ -100,7 +121,8 @@ func (in *Input) laterRows() (first *Input, wait bool) {
 // indexRowsFor indexes the keys of the rows within the tolerance of a stream's first record, and reports whether those
 // are all buffered.
 func (tb table) indexRowsFor(stream *Input) (complete bool) {
-	// The event times of the other rows are not known yet. They are their timestamps if that holds for the first.
+	// Only the head is decoded. If its event time is its record timestamp, the same is assumed of the other rows.
+	// Otherwise their event times are unknown, and all buffered rows are indexed.
 	untilMs := int64(math.MaxInt64)
 	if tb.records[0].Timestamp.UnixMilli() == tb.headTime {
 		untilMs = stream.headTime + min(tb.task.config.Lookups.ToleranceMs, math.MaxInt64-stream.headTime)
@@ -114,11 +136,13 @@ func (tb table) deletesVisibly(stream *Input) bool {
 	return tb.records[0].Value == nil && tb.headTime <= max(stream.headTime, tb.task.watermark(stream.Level, tb.Input))
 }
 
-// leads reports whether the first record of an input is taken ahead of an older one that follows it.
+// leads reports whether the head of in is taken early: in is tied to a table, and a stream that this table may lead has
+// an older head.
 func (in *Input) leads() bool {
 	for _, rows := range in.task.leading {
 		overtaken := func(stream *Input) bool {
-			return stream.decoded && stream.headTime < in.headTime && stream.follows(rows) && stream.looksUp(rows)
+			older := stream.decoded && stream.headTime < in.headTime
+			return older && stream.mayBeLedBy(rows) && stream.looksUp(rows)
 		}
 		if slices.Contains(rows.tied, in) && slices.ContainsFunc(in.task.inputs, overtaken) {
 			return true
@@ -127,8 +151,8 @@ func (in *Input) leads() bool {
 	return false
 }
 
-// countEarly raises the stream time to the records that were taken early, once the watermark has passed them all.
-func (t *Task) countEarly() {
+// countEarlyRecords raises the stream time to the records that were taken early, once the watermark has passed them all.
+func (t *Task) countEarlyRecords() {
 	if t.Ahead() {
 		return
 	}

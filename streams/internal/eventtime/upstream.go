@@ -27,8 +27,8 @@ type checks struct {
 	readers []*linkReader
 	// lags has the offsets that upstream partitions lack, for all readers. The map is replaced, never changed.
 	lags map[client.TopicPartition]int64
-	// announced is when the writers that joins wait for were last told to commit.
-	announced time.Time
+	// commitRequestedAt is when the writers that joins wait for were last told to commit.
+	commitRequestedAt time.Time
 }
 
 // linkReader is the thread's tasks of one sub-topology, with the links into one of its levels.
@@ -38,15 +38,16 @@ type linkReader struct {
 	inputs []*Input // of the tasks, that read the links
 
 	// The following belong to the last check. cancel is nil once it has ended.
-	started  time.Time
-	barriers map[*Task]*barrier
-	lags     map[client.TopicPartition]int64
-	cancel   func()
+	started     time.Time
+	checkStarts map[*Task]*checkStart
+	lags        map[client.TopicPartition]int64
+	cancel      func()
 }
 
-// report is a finding with the ends that the links had after it. It has none if it says no more than an earlier one.
-type report struct {
-	finding
+// checkReport is a checkResult with the ends that the links had after it. The result holds for the records from those
+// ends on. ends is nil if the check is not done and its time has not advanced since the last report.
+type checkReport struct {
+	checkResult
 	ends map[client.TopicPartition]int64
 }
 
@@ -60,7 +61,8 @@ func (c *checks) stop() {
 	c.lags = nil
 }
 
-// groupReaders starts afresh with the thread's current tasks.
+// groupReaders cancels the running checks, and groups the thread's current tasks into one linkReader for each
+// sub-topology and level.
 func (t *Thread) groupReaders() {
 	t.checks.stop()
 	for sub := range t.config.Layout.Subtopologies {
@@ -79,15 +81,16 @@ func (t *Thread) groupReaders() {
 			r.links = append(r.links, l)
 			r.inputs = append(r.inputs, inputsOf(l, tasks)...)
 		}
-		spread := t.spread(sub)
+		mayOutrunWriters := t.mayOutrunWriters(sub)
 		for _, task := range tasks {
-			task.SetSpread(spread)
+			task.SetMayOutrunWriters(mayOutrunWriters)
 		}
 	}
 }
 
-// Waiting returns the number of tasks whose records or results wait for a watermark, and the offsets that
-// upstream partitions lack. The caller must not change the map.
+// Waiting returns the number of tasks whose records or results wait for a watermark, and the offsets that upstream
+// partitions lack. The caller must not change the map. Waiting applies pending watermarks, so only the thread's
+// goroutine may call it.
 func (t *Thread) Waiting() (tasks int64, lags map[client.TopicPartition]int64) {
 	for _, task := range t.tasks {
 		if task.Awaits() && (task.Ahead() || task.blocked()) {
@@ -105,6 +108,9 @@ func (t *Thread) startChecks() {
 	}
 }
 
+// nextCheck returns when a reader's next check is due. None is needed while one runs, or if no task depends on the
+// result. The pause is shortest while a record is blocked. It is longer while results, idle clocks or the end of a
+// backlog wait for a check, and longest if a check only confirms that the input is still live.
 func (t *Thread) nextCheck(r *linkReader) (due time.Time, needed bool) {
 	if r.cancel != nil {
 		return due, false
@@ -134,24 +140,24 @@ func (t *Thread) checkPace() time.Duration {
 
 func (t *Thread) startCheck(r *linkReader) {
 	r.started = t.host.Now()
-	r.barriers = map[*Task]*barrier{}
+	r.checkStarts = map[*Task]*checkStart{}
 	for _, task := range r.tasks {
-		r.barriers[task] = task.newBarrier(r.started)
+		r.checkStarts[task] = task.newCheckStart(r.started)
 	}
 	run := checkRun{check: newCheck(t.config.Layout, r.links, t.config.EndOfInput), log: t.config.Log,
-		delay: t.config.MaxTaskIdle, pace: t.paced(t.checkPace()), apply: func(found report) { t.applyReport(r, found) }}
+		delay: t.config.MaxTaskIdle, pace: t.paced(t.checkPace()), apply: func(found checkReport) { t.applyReport(r, found) }}
 	for _, in := range r.inputs {
 		run.read = append(run.read, in.partition())
 	}
 	r.cancel = t.host.Go(checkTimeout, run.run)
 }
 
-func (t *Thread) applyReport(r *linkReader, found report) {
+func (t *Thread) applyReport(r *linkReader, found checkReport) {
 	for _, in := range r.inputs {
 		switch end, listed := found.ends[in.partition()]; {
 		case !listed:
 		case found.done:
-			in.upstream.complete(end, r.barriers[in.task])
+			in.upstream.complete(end, r.checkStarts[in.task])
 		default:
 			in.Advance(end, found.time)
 		}
@@ -175,7 +181,7 @@ type checkRun struct {
 	// counts as input that was there. pace is the time between the steps.
 	delay, pace time.Duration
 	log         Logger
-	apply       func(report) // in the thread
+	apply       func(checkReport) // in the thread
 }
 
 func (c checkRun) run(job Job) {
@@ -184,7 +190,7 @@ func (c checkRun) run(job Job) {
 	reported := int64(-1)
 	for pause := c.delay; job.Sleep(pause); pause = c.pace {
 		found, err := c.nextReport(job, reported)
-		if err != nil && !failing && job.Sleep(0) {
+		if err != nil && !failing && !isCancelled(job) {
 			c.log.Warn("results are held back because the progress of upstream tasks is unknown", "error", err)
 		}
 		failing = err != nil
@@ -204,12 +210,12 @@ func (c checkRun) run(job Job) {
 	}
 }
 
-func (c checkRun) nextReport(cluster Cluster, reported int64) (r report, err error) {
+func (c checkRun) nextReport(cluster Cluster, reported int64) (r checkReport, err error) {
 	committed, err := cluster.CommittedOffsets()
 	if err != nil {
 		return r, err
 	}
-	r.finding, err = c.step(cluster, committed)
+	r.checkResult, err = c.step(cluster, committed)
 	if err != nil || (!r.done && r.time <= reported) {
 		return r, err
 	}
@@ -218,14 +224,15 @@ func (c checkRun) nextReport(cluster Cluster, reported int64) (r report, err err
 	return r, err
 }
 
-// Announcers returns the sub-topologies whose tasks should commit now, because the other inputs of a join can wait
-// for them. So the join's latency does not depend on commit.interval.ms.
-func (t *Thread) Announcers() (subtopologies []int) {
+// WritersToCommit returns the sub-topologies whose tasks should commit now. A check sees only committed progress, so
+// the other inputs of a join would otherwise wait for up to commit.interval.ms for the writers of a link. It returns
+// them at most once per checkInterval.
+func (t *Thread) WritersToCommit() (subtopologies []int) {
 	now := t.host.Now()
-	if len(t.config.Layout.Links) == 0 || now.Sub(t.checks.announced) < t.paced(checkInterval) {
+	if len(t.config.Layout.Links) == 0 || now.Sub(t.checks.commitRequestedAt) < t.paced(checkInterval) {
 		return nil
 	}
-	t.checks.announced = now
+	t.checks.commitRequestedAt = now
 	for _, l := range t.config.Layout.Links {
 		if l.Joined {
 			subtopologies = append(subtopologies, l.Writer)

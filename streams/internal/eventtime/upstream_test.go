@@ -60,7 +60,7 @@ func TestWhenALongCheckNamesThePartitionThatIsFurthestBehind(t *testing.T) {
 		layout := &Layout{Subtopologies: []Subtopology{{Tasks: 1, Sources: sources}, {}}, Links: []*Link{{Reader: 1}}}
 		var log strings.Builder
 		run := checkRun{check: newCheck(layout, layout.Links, client.LatestOffset), delay: c.waited,
-			log: slog.New(slog.NewTextHandler(&log, nil)), apply: func(report) {}}
+			log: slog.New(slog.NewTextHandler(&log, nil)), apply: func(checkReport) {}}
 		run.run(&oneStep{Cluster: writerAt(c.committed, nil), now: began})
 		if got := log.String(); !strings.Contains(got, c.want) || (c.want == "" && got != "") {
 			t.Errorf("%s: the log is %q, want %q", c.name, got, c.want)
@@ -71,9 +71,9 @@ func TestWhenALongCheckNamesThePartitionThatIsFurthestBehind(t *testing.T) {
 func TestWhenTheWritersOfAJoinCommitAgain(t *testing.T) {
 	for waited, want := range map[time.Duration]int{checkInterval - time.Millisecond: 0, checkInterval: 1} {
 		r := newRig(t, 0, Layout{Subtopologies: []Subtopology{{}, {}}, Links: []*Link{{Reader: 1, Joined: true}}})
-		r.Announcers()
+		r.WritersToCommit()
 		r.now = r.now.Add(waited)
-		if got := r.Announcers(); len(got) != want {
+		if got := r.WritersToCommit(); len(got) != want {
 			t.Errorf("after %v the sub-topologies %v commit", waited, got)
 		}
 	}

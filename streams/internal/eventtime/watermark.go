@@ -11,42 +11,47 @@ import (
 // maxWatermarks bounds the watermarks that an input keeps for offsets that it has not reached.
 const maxWatermarks = 64
 
-// barrier is what a task's inputs had at the moment when a check of its upstream tasks began.
-type barrier struct {
+// checkStart is what a task's inputs had at the moment when a check of its upstream tasks began.
+type checkStart struct {
 	at        time.Time
 	eventTime int64
 	ends      []int64 // in the order of the inputs
 }
 
-// newBarrier returns what the task's inputs are known to have now.
-func (t *Task) newBarrier(now time.Time) *barrier {
-	b := &barrier{at: now, eventTime: t.eventTime}
+// newCheckStart returns what the task's inputs are known to have now.
+func (t *Task) newCheckStart(now time.Time) *checkStart {
+	start := &checkStart{at: now, eventTime: t.eventTime}
 	for _, in := range t.inputs {
-		b.ends = append(b.ends, max(in.position, in.end))
+		start.ends = append(start.ends, max(in.position, in.end))
 	}
-	return b
+	return start
 }
 
-// precedes reports whether the first record of an input was written before the barrier.
-func (b *barrier) precedes(in *Input) bool {
-	return in.index < len(b.ends) && in.records[0].Offset < b.ends[in.index]
+// hadHeadOf reports whether the head of an input was already in its partition when the check began.
+func (start *checkStart) hadHeadOf(in *Input) bool {
+	return in.index < len(start.ends) && in.records[0].Offset < start.ends[in.index]
 }
 
-// watermark says what the writers of a repartition topic no longer send from an offset on.
+// watermark says what the reader of a repartition topic may assume about the records from an offset on. It applies only
+// once the task has processed the records before that offset, since those can be older.
 type watermark struct {
 	offset int64
-	// time is an event time that all writers had reached.
+	// time is the event time up to which the reader need not wait for the writers. A writer without input may be behind
+	// it; see complete.
 	time int64
-	// barrier is a moment before which all writers had processed their input. It is never nil.
-	barrier *barrier
+	// checkStart is the start of the last completed check: the writers have processed all input that they had then. It
+	// is never nil.
+	checkStart *checkStart
 }
 
-// covers reports whether no record that the writers still send should precede the first record of an input.
-func (w *watermark) covers(in *Input) bool { return in.headTime < w.time || w.barrier.precedes(in) }
+// covers reports whether the head of another input need not wait for what the writers still send. Either the watermark
+// is past its timestamp, or the head was there before a completed check began, so that all that the writers still send
+// comes from newer input.
+func (w *watermark) covers(in *Input) bool { return in.headTime < w.time || w.checkStart.hadHeadOf(in) }
 
 // upstream is what a task knows about the writers of an input that it awaits.
 type upstream struct {
-	// reached is the last watermark whose offset is processed.
+	// reached is the last watermark whose offset was processed at the last call of applyPending.
 	reached watermark
 	// pending has the later watermarks. Each includes those before it.
 	pending []watermark
@@ -54,28 +59,34 @@ type upstream struct {
 	orderedFrom int64
 	// immediate is that of the Link. Otherwise the records are never known to be in time order.
 	immediate bool
-	// lowest has, for an input that is looked up, each buffered timestamp that no later one is below.
-	lowest []int64
+	// minTimestamps has, for an input that is looked up, each buffered timestamp that no later buffered one is below.
+	// So its first element is the least timestamp in the buffer.
+	minTimestamps []int64
 }
 
 func newUpstream() *upstream {
-	return &upstream{reached: watermark{time: -1, barrier: new(barrier)}, orderedFrom: math.MaxInt64}
+	return &upstream{reached: watermark{time: -1, checkStart: new(checkStart)}, orderedFrom: math.MaxInt64}
 }
 
-// Advance notes that the writers of an awaited input had reached an event time before they wrote the records
-// from an offset on.
+// Advance notes that the writers of an awaited input, apart from those that have finished the input of the current
+// check, had reached an event time before they wrote the records from an offset on.
 func (in *Input) Advance(offset, timeMs int64) {
 	u := in.upstream
 	if last := u.last(); timeMs > last.time {
-		u.add(watermark{offset: max(offset, last.offset), time: timeMs, barrier: last.barrier})
+		u.add(watermark{offset: max(offset, last.offset), time: timeMs, checkStart: last.checkStart})
 	}
 }
 
-// complete notes that the writers have processed all input that existed at a barrier, and that the results
-// are before an offset.
-func (u *upstream) complete(offset int64, b *barrier) {
+// complete notes that a check is done: the writers have processed all input that they had at its start, and the results
+// are before offset.
+//
+// The watermark then rises to the event time that the reader, not a writer, had at that start. Suppose that one writer
+// has stopped at 9:00 for lack of input, and another has taken the reader to 12:00. The least of the writers' times
+// would keep the windows after 9:00 open for ever. But the check has shown that the first writer had nothing more to
+// send when the reader was at 12:00, so the watermark becomes 12:00.
+func (u *upstream) complete(offset int64, start *checkStart) {
 	last := u.last()
-	u.add(watermark{offset: max(offset, last.offset), time: max(last.time, b.eventTime), barrier: b})
+	u.add(watermark{offset: max(offset, last.offset), time: max(last.time, start.eventTime), checkStart: start})
 }
 
 func (u *upstream) last() watermark {
@@ -96,8 +107,10 @@ func (u *upstream) add(w watermark) {
 	u.pending = append(u.pending, w)
 }
 
-// reach applies the watermarks up to the next offset to process.
-func (u *upstream) reach(offset int64) {
+// applyPending moves the pending watermarks up to offset, the next one to process, into reached. Pop does not do that,
+// so the functions that read reached call applyPending first, even those that are otherwise queries. A second call with
+// the same offset changes nothing.
+func (u *upstream) applyPending(offset int64) {
 	for len(u.pending) > 0 && u.pending[0].offset <= offset {
 		time := max(u.reached.time, u.pending[0].time)
 		u.reached = u.pending[0]
@@ -119,21 +132,23 @@ func (u *upstream) fetched(position int64) *watermark {
 func (u *upstream) noteBuffered(records []*client.Record) {
 	for _, r := range records {
 		timestamp := r.Timestamp.UnixMilli()
-		for len(u.lowest) > 0 && u.lowest[len(u.lowest)-1] > timestamp {
-			u.lowest = u.lowest[:len(u.lowest)-1]
+		for len(u.minTimestamps) > 0 && u.minTimestamps[len(u.minTimestamps)-1] > timestamp {
+			u.minTimestamps = u.minTimestamps[:len(u.minTimestamps)-1]
 		}
-		u.lowest = append(u.lowest, timestamp)
+		u.minTimestamps = append(u.minTimestamps, timestamp)
 	}
 }
 
 func (u *upstream) notePopped(r *client.Record) {
-	if len(u.lowest) > 0 && u.lowest[0] == r.Timestamp.UnixMilli() {
-		u.lowest = u.lowest[1:]
+	if len(u.minTimestamps) > 0 && u.minTimestamps[0] == r.Timestamp.UnixMilli() {
+		u.minTimestamps = u.minTimestamps[1:]
 	}
 }
 
-// watermark returns the event time that all inputs from a level up have reached, which for an awaited one is
-// that of its writers. next is the input whose first record is about to be processed, or nil.
+// watermark returns the least of the watermarks of the awaited inputs from a level up, and of directTime. next is the
+// input whose first record is about to be processed, or nil.
+//
+// It also updates those watermarks: it applies the pending ones, and raises that of an ordered link to the link's head.
 func (t *Task) watermark(level int, next *Input) int64 {
 	lowest := t.directTime(level)
 	for _, in := range t.awaited {
@@ -141,18 +156,21 @@ func (t *Task) watermark(level int, next *Input) int64 {
 			continue
 		}
 		u := in.upstream
-		u.reach(in.NextOffset())
+		u.applyPending(in.NextOffset())
 		if in.decoded && in.NextOffset() >= u.orderedFrom && !in.mayHaveOvertaken() {
 			u.reached.time = max(u.reached.time, in.headTime)
 		}
 		reached := u.reached.time
-		if next != nil && u.reached.barrier.precedes(next) {
+		if next != nil && u.reached.checkStart.hadHeadOf(next) {
 			reached = max(reached, next.headTime) // only for this record, which may yet be dropped
 		}
 		lowest = min(lowest, reached)
 	}
-	if !t.frontiers[level].limited() {
-		return max(lowest, t.eventTime) // event time does not go back
+	if !t.levels[level].limited() {
+		// A level without a limit has let its clocks follow every record so far, and has published its results as
+		// released up to the event time. lowest can be below that, for example after a record that passed only through
+		// hadHeadOf. A limit at lowest would take back what is released.
+		return max(lowest, t.eventTime)
 	}
 	return lowest
 }
@@ -162,12 +180,13 @@ func (t *Task) watermark(level int, next *Input) int64 {
 // to a versioned store. In a task with neither, the result is math.MaxInt64.
 func (t *Task) directTime(level int) int64 {
 	lowest := int64(math.MaxInt64)
-	if !t.config.Versioned && len(t.frontiers) == 1 {
+	if !t.config.Versioned && len(t.levels) == 1 {
 		return lowest
 	}
 	for _, in := range t.inputs {
 		switch {
-		case in.upstream != nil, in.Level < level, in.passed(), len(in.records) == 0 && in.caughtUp:
+		case in.upstream != nil, in.Level < level: // not a direct input of these levels
+		case in.bypassed(), len(in.records) == 0 && in.caughtUp: // no record that others wait for
 		case in.decoded:
 			lowest = min(lowest, max(in.eventTime, in.headTime))
 		default:

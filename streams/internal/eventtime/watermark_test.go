@@ -45,7 +45,7 @@ func TestLowestBufferedTimestampOfATable(t *testing.T) {
 		for range c.taken {
 			in.Pop()
 		}
-		if got := in.upstream.lowest[0]; got != c.want {
+		if got := in.upstream.minTimestamps[0]; got != c.want {
 			t.Errorf("%s: the lowest is %d, want %d", c.name, got, c.want)
 		}
 	}

@@ -231,7 +231,7 @@ func (t *thread) announceProgress() error {
 	if t.config.ExactlyOnce {
 		return nil
 	}
-	due := t.time.Announcers()
+	due := t.time.WritersToCommit()
 	if len(due) == 0 {
 		return nil
 	}

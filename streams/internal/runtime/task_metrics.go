@@ -130,7 +130,7 @@ func (t *thread) appendTaskSamples(samples []sample, a *activeTask) []sample {
 	}
 	u := a.Usage()
 	add(taskBusy, u.Busy.Seconds())
-	add(taskHeld, float64(u.LeadMs)/1000)
+	add(taskHeld, float64(u.WatermarkLagMs)/1000)
 	if a.Time().StreamTime() >= 0 {
 		add(taskStreamTime, float64(a.Time().StreamTime())/1000)
 	}

@@ -104,7 +104,7 @@ func (t *thread) announce() error {
 	if t.config.App.ExactlyOnce {
 		return nil
 	}
-	due := t.time.Announcers()
+	due := t.time.WritersToCommit()
 	return t.commit(slices.DeleteFunc(slices.Clone(t.running), func(r *replica) bool { return !slices.Contains(due, r.sub.ID) || r.running.Dirty() }))
 }
 

@@ -18,7 +18,7 @@ func newDueFixture(t *testing.T, start client.Offsets, intervalMs int64) (f *fix
 		Counters: new(Counters), Timing: Timing{Awaited: map[Topic]bool{{Name: "s"}: true}}}, start)
 	succeed(t, err)
 	f.Input("s").SetCaughtUp(true)
-	f.time.SetSpread(true)
+	f.time.SetMayOutrunWriters(true)
 	calls = new([]int64)
 	f.time.ScheduleStreamTime(0, intervalMs, func(timeMs int64) { *calls = append(*calls, timeMs) })
 	return f, calls

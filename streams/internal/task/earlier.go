@@ -129,6 +129,6 @@ func (s *Store) has(key []byte) bool {
 // expireEarlier deletes the saved values that no record can need any more.
 func (t *Task) expireEarlier() {
 	for _, s := range t.keepingEarlier {
-		s.Check(s.earlier.Expire(min(t.time.Released(s.level), t.time.Reached(s.level))))
+		s.Check(s.earlier.Expire(min(t.time.Released(s.level), t.time.ExpiryTime(s.level))))
 	}
 }

@@ -119,7 +119,7 @@ func (t *Task) advance(q *queue) (consumed bool, err error) {
 	if !decoded {
 		return t.decodeHead(q)
 	}
-	if t.time.Awaits() && t.time.Limit(q.Input) {
+	if t.time.Awaits() && t.time.SetLimitsFor(q.Input) {
 		t.limitStores()
 	}
 	if cache := cmp.Or(t.overtakenCache(q, headTime), t.cacheInTheWay(q)); cache != nil {

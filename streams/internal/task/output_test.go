@@ -14,13 +14,13 @@ import (
 	"barnabas/client"
 )
 
-// withOutput gives the fixture's task topics with limits, and a handler with a fixed verdict. It
+// withOutput gives the fixture's task topics with limits, and a handler with a fixed response. It
 // returns what the task sends.
-func (f *fixture) withOutput(limits Limits, verdict Verdict) *[]client.ProducerRecord {
+func (f *fixture) withOutput(limits Limits, response HandlerResponse) *[]client.ProducerRecord {
 	sent := new([]client.ProducerRecord)
 	f.config.Limits = func(string) Limits { return limits }
 	f.config.Send = func(r client.ProducerRecord) { *sent = append(*sent, r) }
-	f.config.Handle = func(*Failure) Verdict { return verdict }
+	f.config.Handle = func(*Failure) HandlerResponse { return response }
 	started, err := New(f.id, f.plan, f.config, f.Offsets())
 	succeed(f.t, err)
 	f.Task = started
@@ -51,7 +51,7 @@ func TestRecordThatItsTopicWouldRefuseFailsItsUnit(t *testing.T) {
 		"too late":      {record: client.ProducerRecord{Key: key}, aheadMs: 21},
 	} {
 		f := newFixture(t, true, nil)
-		sent := f.withOutput(Limits{MaxBytes: batchOverhead + 100, Compacted: true, MaxBeforeMs: 10, MaxAfterMs: 20}, Verdict{})
+		sent := f.withOutput(Limits{MaxBytes: batchOverhead + 100, Compacted: true, MaxBeforeMs: 10, MaxAfterMs: 20}, HandlerResponse{})
 		c.record.Timestamp = f.now.Add(time.Duration(c.aheadMs) * time.Millisecond)
 		err := f.run(Process, Origin{}, nil, func() { f.Output(Topic{Name: "out"}).Send(c.record) })
 		if (err == nil) != c.accepted || (len(*sent) == 1) != c.accepted || f.NeedsCommit() != c.accepted {
@@ -62,7 +62,7 @@ func TestRecordThatItsTopicWouldRefuseFailsItsUnit(t *testing.T) {
 
 func TestOutputOwnsItsBytesWhateverTheirSize(t *testing.T) {
 	f := newFixture(t, true, nil)
-	sent := f.withOutput(Limits{MaxBytes: 1 << 20, MaxBeforeMs: math.MaxInt64}, Verdict{})
+	sent := f.withOutput(Limits{MaxBytes: 1 << 20, MaxBeforeMs: math.MaxInt64}, HandlerResponse{})
 	sizes := slices.Repeat([]int{0, 1, slabBytes / 8, slabBytes/8 + 1, 2 * slabBytes}, 10)
 	for i, size := range sizes {
 		buffer := bytes.Repeat([]byte{byte(i + 1)}, size)
@@ -92,7 +92,7 @@ func TestDeadLetterHasItsRecordOrAtLeastLocatesIt(t *testing.T) {
 		"too large":         {record: client.Record{Key: []byte("k"), Value: make([]byte, 1000)}},
 	} {
 		f := newFixture(t, true, nil)
-		sent := f.withOutput(Limits{MaxBytes: 1000, Compacted: c.compacted}, Verdict{Skip: true, DeadLetterTopic: "dead"})
+		sent := f.withOutput(Limits{MaxBytes: 1000, Compacted: c.compacted}, HandlerResponse{Skip: true, DeadLetterTopic: "dead"})
 		c.record.Headers = []client.Header{own}
 		succeed(t, f.Forward(NewOrigin("s", 7), func() { f.Fail(Process, errors.New("bad")) }, func() *client.Record { return &c.record }))
 		r := (*sent)[0]
@@ -107,7 +107,7 @@ func TestDeadLetterHasItsRecordOrAtLeastLocatesIt(t *testing.T) {
 // Such work sums up earlier records, which a skip would lose.
 func TestWritingACacheEntryCannotBeSkipped(t *testing.T) {
 	f := newFixture(t, true, nil)
-	f.withOutput(Limits{}, Verdict{Skip: true})
+	f.withOutput(Limits{}, HandlerResponse{Skip: true})
 	fail := func() { f.Fail(Produce, errors.New("bad")) }
 	if f.FlushEntry(Origin{}, fail, func() {}, nil) == nil || f.RunFinal(fail) == nil {
 		t.Error("the failure was skipped")
@@ -117,7 +117,7 @@ func TestWritingACacheEntryCannotBeSkipped(t *testing.T) {
 func TestUnitThatIsRepeatedWithoutItsBacklogWritesOnce(t *testing.T) {
 	for _, fatal := range []bool{false, true} {
 		f := newFixture(t, true, nil)
-		sent := f.withOutput(Limits{MaxBytes: 1000}, Verdict{Skip: true})
+		sent := f.withOutput(Limits{MaxBytes: 1000}, HandlerResponse{Skip: true})
 		err := f.run(Process, Origin{}, nil, func() {
 			f.Output(Topic{Name: "out"}).Send(client.ProducerRecord{Timestamp: f.now})
 			f.RunAhead(func() {

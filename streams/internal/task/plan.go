@@ -88,7 +88,7 @@ type Config struct {
 	SendError func() error
 	// Handle decides about a failed unit of work. If it is nil every failure is final, and no
 	// undo log is kept.
-	Handle func(*Failure) Verdict
+	Handle func(*Failure) HandlerResponse
 	// Store returns the task's partition of a store, already restored.
 	Store func(*StoreSpec) state.Store
 	// Logged reports whether a store's changelog has records, including those given to Send. It may be nil.
@@ -130,7 +130,7 @@ type Counters struct {
 	Unmatched atomic.Int64
 	// Late counts records that arrived after their window had closed or expired.
 	Late atomic.Int64
-	// Skipped and DeadLetters count failed units by the handler's verdict.
+	// Skipped and DeadLetters count failed units by the handler's response.
 	Skipped, DeadLetters atomic.Int64
 	Punctuations         atomic.Int64
 }

@@ -9,7 +9,7 @@ func (t *Task) limitStores() {
 
 // advanceStores lets the retention of the stores catch up with what is released.
 func (t *Task) advanceStores() {
-	t.eachRetained(func(store state.Retained, level int) { store.Limit(t.time.Released(level), t.time.Reached(level)) })
+	t.eachRetained(func(store state.Retained, level int) { store.Limit(t.time.Released(level), t.time.ExpiryTime(level)) })
 }
 
 // eachRetained calls f for each store that expires, with the level that needs its entries longest.

@@ -47,7 +47,7 @@ func TestLargeOutputOfAPunctuatorWaitsInAFileAndIsStillAllOrNothing(t *testing.T
 		f := newFixture(t, true, nil)
 		dir := t.TempDir()
 		f.undo = new(state.Undo)
-		f.config.Handle = func(*Failure) Verdict { return Verdict{Skip: true} }
+		f.config.Handle = func(*Failure) HandlerResponse { return HandlerResponse{Skip: true} }
 		f.config.Limits = func(string) Limits {
 			return Limits{MaxBytes: 1000, MaxBeforeMs: math.MaxInt64, MaxAfterMs: math.MaxInt64}
 		}

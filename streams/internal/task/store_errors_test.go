@@ -54,7 +54,7 @@ func runStoreTask(t *testing.T, failing string, skip bool) (running *Task, sent 
 			Store:  func(*StoreSpec) state.Store { return state.NewMemory() },
 			Limits: func(string) Limits { return Limits{MaxBytes: 1000} },
 			Send:   func(r client.ProducerRecord) { sent = append(sent, r) },
-			Handle: func(*Failure) Verdict { return Verdict{Skip: skip} }},
+			Handle: func(*Failure) HandlerResponse { return HandlerResponse{Skip: skip} }},
 		client.Offsets{{Topic: "s", Partition: 3}: client.At(4)})
 	if err != nil {
 		return nil, nil, err

@@ -12,7 +12,7 @@ import (
 
 func TestSkippedUnitNeitherSchedulesNorCancelsNorMovesAClock(t *testing.T) {
 	f := newFixture(t, true, nil)
-	f.withOutput(Limits{}, Verdict{Skip: true})
+	f.withOutput(Limits{}, HandlerResponse{Skip: true})
 	var ran []string
 	var cancel func()
 	succeed(t, f.RunFinal(func() {

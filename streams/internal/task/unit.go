@@ -70,8 +70,8 @@ func (f *Failure) Error() string {
 
 func (f *Failure) Unwrap() error { return f.Err }
 
-// Verdict is a handler's decision. The zero value stops the task.
-type Verdict struct {
+// HandlerResponse says what to do about a Failure. The zero value stops the task.
+type HandlerResponse struct {
 	Skip bool
 	// DeadLetterTopic, if set, receives the record that is skipped.
 	DeadLetterTopic string
@@ -194,27 +194,27 @@ func (t *Task) handle(f *Failure) error {
 	if f.final || t.config.Handle == nil || t.config.Context.Err() != nil || errors.Is(f.Err, serde.ErrUnavailable) {
 		return f
 	}
-	verdict, err := t.askHandler(f)
+	response, err := t.askHandler(f)
 	if err != nil {
 		return err
 	}
-	if !verdict.Skip {
+	if !response.Skip {
 		return f
 	}
 	if err := t.undo.Revert(); err != nil {
 		return fmt.Errorf("task %s: revert a skipped record: %w", t.id, err)
 	}
 	t.changed = true
-	if verdict.DeadLetterTopic == "" {
+	if response.DeadLetterTopic == "" {
 		t.config.Counters.Skipped.Add(1)
 		return nil
 	}
 	t.config.Counters.DeadLetters.Add(1)
-	t.config.Send(t.deadLetter(verdict.DeadLetterTopic, f))
+	t.config.Send(t.deadLetter(response.DeadLetterTopic, f))
 	return nil
 }
 
-func (t *Task) askHandler(f *Failure) (verdict Verdict, err error) {
+func (t *Task) askHandler(f *Failure) (response HandlerResponse, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("the error handler panicked (%v) on: %w", p, f)

@@ -34,7 +34,7 @@ func TestOnlyFaultsOfTheRecordCanBeSkipped(t *testing.T) {
 		}},
 	} {
 		f := newFixture(t, true, nil)
-		f.config.Handle = func(*Failure) Verdict { return Verdict{Skip: true} }
+		f.config.Handle = func(*Failure) HandlerResponse { return HandlerResponse{Skip: true} }
 		f.config.Send = func(client.ProducerRecord) { t.Errorf("%s: the output of a failed unit is sent", name) }
 		err := f.run(Process, Origin{}, nil, func() {
 			f.unit.output = append(f.unit.output, client.ProducerRecord{})

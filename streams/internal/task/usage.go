@@ -35,15 +35,15 @@ type Usage struct {
 	Busy time.Duration
 	// Buffered is the number of input offsets that are fetched and not processed.
 	Buffered int64
-	// LeadMs is how far the watermark keeps the task's clocks behind its event time.
-	LeadMs int64
+	// WatermarkLagMs is how far the watermark keeps the task's clocks behind its event time.
+	WatermarkLagMs int64
 	// LatencyMs is the age of the last record when the call that processed it began, or -1 before the first.
 	LatencyMs int64
 }
 
 // Usage returns the current figures of the task.
 func (t *Task) Usage() Usage {
-	u := Usage{Busy: t.busy, LatencyMs: t.latencyMs, LeadMs: t.time.LeadMs()}
+	u := Usage{Busy: t.busy, LatencyMs: t.latencyMs, WatermarkLagMs: t.time.WatermarkLagMs()}
 	for _, q := range t.queues {
 		u.Buffered += q.Buffered()
 	}

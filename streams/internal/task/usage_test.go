@@ -43,8 +43,8 @@ func TestUsageShowsBufferedOffsetsLatencyAndTheLead(t *testing.T) {
 	f = newLoopFixture(t, nil)
 	f.add("s", 999_000)
 	f.expect("s999000")
-	expect(Usage{LatencyMs: 1000, LeadMs: 999_000})
+	expect(Usage{LatencyMs: 1000, WatermarkLagMs: 999_000})
 	f.Input("loop").Advance(0, 990_000)
 	succeed(t, f.Flush())
-	expect(Usage{LatencyMs: 1000, LeadMs: 9000})
+	expect(Usage{LatencyMs: 1000, WatermarkLagMs: 9000})
 }

@@ -43,7 +43,7 @@ func TestClockFollowsTheWatermarkUpToTheEventTime(t *testing.T) {
 			t.Errorf("%s: the release does not take two steps", c.name)
 		}
 		if clock.Time() != c.clock || task.Ahead() != c.ahead || task.Releasing() || task.CatchingUp() {
-			t.Errorf("%s: the clock ends at %d with %+v", c.name, clock.Time(), task.frontiers[0])
+			t.Errorf("%s: the clock ends at %d with %+v", c.name, clock.Time(), task.levels[0])
 		}
 	}
 }
