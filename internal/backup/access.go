@@ -20,11 +20,12 @@ import (
 // absentTopic is a name that no ACL is meant for, so only a wildcard allows it.
 const absentTopic = "barnabas-backup-probe"
 
-// readACLs sorts the ACLs, as the next two functions do, because another order would make a new point.
+// readACLs reads the ACLs and sorts them, as readQuotas and readUsers sort their results. The same entries in another
+// order would count as a change, and cause a new point.
 func (a *admin) readACLs(ctx context.Context, s *settings) {
 	acls, err := a.Admin.DescribeACLs(ctx, client.ACLFilter{})
 	s.access.Authorizer = !errors.Is(err, kerr.SecurityDisabled)
-	if s.access.Authorizer && !s.has("the ACLs", err) {
+	if s.access.Authorizer && !s.checkRead("the ACLs", err) {
 		s.access.ACLsUnknown = s.access.ACLs == nil
 		if errors.Is(err, client.ErrClusterAuthorization) {
 			s.lack("the groups that the principal may not describe", errors.New("listing all needs DESCRIBE on the cluster"))
@@ -44,7 +45,7 @@ func (a *admin) readACLs(ctx context.Context, s *settings) {
 
 func (a *admin) readQuotas(ctx context.Context, s *settings) {
 	quotas, err := a.Admin.DescribeClientQuotas(ctx, client.QuotaFilter{})
-	if !s.has("the quotas", err) {
+	if !s.checkRead("the quotas", err) {
 		return
 	}
 	byEntity := map[string]state.Quota{}
@@ -63,7 +64,7 @@ func (a *admin) readQuotas(ctx context.Context, s *settings) {
 
 func (a *admin) readUsers(ctx context.Context, s *settings) {
 	users, err := a.Admin.DescribeUserSCRAMCredentials(ctx)
-	if !s.has("the names of the SCRAM users", err) {
+	if !s.checkRead("the names of the SCRAM users", err) {
 		return
 	}
 	s.access.Users = nil
@@ -73,8 +74,9 @@ func (a *admin) readUsers(ctx context.Context, s *settings) {
 	slices.Sort(s.access.Users)
 }
 
-// findHiddenTopics asks for the names that could be hidden: a listing omits them without a word, but
-// a request by name is refused, whether or not the topic exists.
+// findHiddenTopics records a lack if there may be topics that the backup has no permission to describe. A listing
+// silently omits such a topic, but a request by name is refused, whether or not the topic exists. So it asks for
+// absentTopic, and for names that the ACLs suggest.
 func (a *admin) findHiddenTopics(ctx context.Context, s *settings, listed map[string]inspect.Topic) {
 	names := map[string]bool{absentTopic: true}
 	for _, acl := range s.access.ACLs {
@@ -85,13 +87,13 @@ func (a *admin) findHiddenTopics(ctx context.Context, s *settings, listed map[st
 		}
 	}
 	maps.DeleteFunc(names, func(name string, _ bool) bool {
-		return kafka.CheckTopicName(name) != nil || isInternal(name) || !a.scope.has(name)
+		return kafka.CheckTopicName(name) != nil || isInternal(name) || !a.scope.includes(name)
 	})
 	if len(names) == 0 {
 		return
 	}
 	metadata, err := a.Conn.Metadata(ctx, slices.Collect(maps.Keys(names)))
-	if !s.has("the topics that the principal may not describe", err) {
+	if !s.checkRead("the topics that the principal may not describe", err) {
 		return
 	}
 	var hidden []string

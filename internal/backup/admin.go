@@ -13,7 +13,7 @@ import (
 	"barnabas/internal/backup/state"
 )
 
-// admin reads what only requests can give.
+// admin reads the state that does not come from fetched batches: configurations, access rules and the state of groups.
 type admin struct {
 	*inspect.Cluster
 	scope Scope
@@ -25,13 +25,14 @@ type settings struct {
 	groups   map[string]state.Group
 	defaults map[string]string
 	withheld []string
-	remarks
-	// transient is set if another reading may lack less.
+	diagnostics
+	// transient is set if something could not be read for a reason that may be temporary, so that the next round tries
+	// again.
 	transient bool
 }
 
-// adminLimit is the time for the requests of one kind, unless default.api.timeout.ms is shorter.
-const adminLimit = 30 * time.Second
+// adminTimeout is the time for the requests of one kind, unless default.api.timeout.ms is shorter.
+const adminTimeout = 30 * time.Second
 
 func (a *admin) topicConfigs(ctx context.Context, names []string) (map[string]inspect.Config, map[string]error) {
 	configs, err := a.Configs(ctx, client.TopicConfigs, names)
@@ -63,10 +64,10 @@ func topicFailures[T any](names []string, results map[string]T, err error) map[s
 
 func (a *admin) settings(ctx context.Context, old settings, listed map[string]inspect.Topic) settings {
 	s := old
-	s.remarks = remarks{}
+	s.diagnostics = diagnostics{}
 	s.transient = false
 	for _, read := range []func(context.Context, *settings){a.readACLs, a.readQuotas, a.readUsers, a.readDefaults, a.readGroupConfigs} {
-		limited, cancel := context.WithTimeout(ctx, adminLimit)
+		limited, cancel := context.WithTimeout(ctx, adminTimeout)
 		read(limited, &s)
 		cancel()
 	}
@@ -74,8 +75,9 @@ func (a *admin) settings(ctx context.Context, old settings, listed map[string]in
 	return s
 }
 
-// has reports whether something was read, and otherwise says why not.
-func (s *settings) has(what string, err error) bool {
+// checkRead reports whether a request has succeeded. Otherwise it records a lack, or only a warning if the cluster
+// does not support the request.
+func (s *settings) checkRead(what string, err error) bool {
 	switch {
 	case err == nil:
 	case errors.Is(err, client.ErrUnsupportedVersion):
@@ -92,7 +94,7 @@ func (s *settings) has(what string, err error) bool {
 func (a *admin) readDefaults(ctx context.Context, s *settings) {
 	resource := client.BrokerConfigs("")
 	described, err := a.Admin.DescribeConfigsOf(ctx, resource)
-	if !s.has("the defaults of the brokers", err) {
+	if !s.checkRead("the defaults of the brokers", err) {
 		return
 	}
 	s.defaults = nil

@@ -17,7 +17,7 @@ var errRestarted = fmt.Errorf("%w: it is read from its start", source.ErrChanged
 func (r *round) fetch(ctx context.Context) error {
 	var partitions []*partition
 	var ranges []source.Range
-	for p := range r.copied {
+	for p := range r.partitionsToFetch {
 		if p.err != nil {
 			continue
 		}
@@ -31,7 +31,7 @@ func (r *round) fetch(ctx context.Context) error {
 		}
 	}
 	r.Progress("copying the new records of %d partitions", len(ranges))
-	failures, err := r.logs.Fetch(ctx, ranges, patience, func(i int, piece source.Piece) (bool, error) { return r.take(ctx, partitions[i], piece) })
+	failures, err := r.logs.Fetch(ctx, ranges, stepTimeout, func(i int, piece source.Piece) (bool, error) { return r.handlePiece(ctx, partitions[i], piece) })
 	if err != nil {
 		return err
 	}
@@ -40,47 +40,55 @@ func (r *round) fetch(ctx context.Context) error {
 			partitions[i].fail(err)
 		}
 	}
-	for p := range r.copied {
+	for p := range r.partitionsToFetch {
 		if p.err == nil {
-			p.reached = r.began
+			p.caughtUpAt = r.began
 			p.Progress.Fresh = false
 		}
 	}
 	return nil
 }
 
-// skipDeleted continues a copy at the log start, if that has passed it.
+// skipDeleted continues a copy at the log start, if the leader has deleted offsets that were not copied yet.
+//
+// In a topic with a retention limit, those offsets are recorded as lost (invariant 9), unless a fresh copy has not
+// stored anything yet. The point's start and end then move to the log start at once. In a topic without a limit only
+// DeleteRecords can have removed them, which is no loss. If such a partition has stored batches, the point keeps its
+// start and end until the next cut.
 func (r *round) skipDeleted(ctx context.Context, p *partition) error {
 	from := p.Progress.Copied
 	if from >= p.start {
 		return nil
 	}
-	begun := len(p.Extents) > 0
-	if (begun || !p.Progress.Fresh) && !p.topic.isUnlimited() {
+	hasCopy := len(p.Extents) > 0
+	if (hasCopy || !p.Progress.Fresh) && !p.topic.hasUnlimitedRetention() {
 		r.noteLost(p, from)
 	}
 	p.Progress.Copied = p.start
 	p.log.Forget(p.start)
-	if begun && p.topic.isUnlimited() {
+	if hasCopy && p.topic.hasUnlimitedRetention() {
 		// An application has purged its input. Its position in the last cut still needs the older records.
 		p.Progress.Purged = true
 	} else {
 		p.moveStart()
 		p.advance()
 	}
-	if !begun {
+	if !hasCopy {
 		return nil
 	}
 	return r.add(ctx, journal.Run{Partition: p.id, Copy: p.copy(), From: from, To: p.start})
 }
 
-// take stores the next batches of a partition, and reports whether it wants more.
-func (r *round) take(ctx context.Context, p *partition, piece source.Piece) (more bool, err error) {
+// handlePiece tracks the transactions in the next batches of a partition, and stores the batches if the topic is
+// copied. It reports whether the fetch should go on. It looks for the topic's role first, because a role can end the
+// copying of the topic before anything is stored (invariant 7).
+func (r *round) handlePiece(ctx context.Context, p *partition, piece source.Piece) (more bool, err error) {
 	t := p.topic
 	if t.Kind == state.Copied {
 		r.learnRole(t, piece.Batches)
 	}
-	if p.err != nil || !t.isRead() || (t.Kind == state.Followed && t != r.offsets) {
+	stoppedFollowing := t.Kind == state.Followed && t != r.offsetsTopic
+	if p.err != nil || !t.isFetched() || stoppedFollowing {
 		return false, nil
 	}
 	if piece.Sparse && r.mayHaveMissedTombstones(p) {
@@ -89,7 +97,7 @@ func (r *round) take(ctx context.Context, p *partition, piece source.Piece) (mor
 		p.fail(errRestarted)
 		return false, nil
 	}
-	aborted, err := p.follow(piece)
+	aborted, err := p.followTransactions(piece)
 	if err != nil && t.Kind == state.Followed {
 		r.stopFollowing(err)
 		return false, nil
@@ -101,7 +109,7 @@ func (r *round) take(ctx context.Context, p *partition, piece source.Piece) (mor
 	if t.Kind == state.Copied {
 		err = r.store(ctx, p, piece, aborted)
 	}
-	p.pass(piece, r.now())
+	p.advanceProgress(piece, r.now())
 	return true, err
 }
 
@@ -110,29 +118,30 @@ func (r *round) take(ctx context.Context, p *partition, piece source.Piece) (mor
 // Suppose that delete.retention.ms is one day, and the backup was down for two. A key that it had copied
 // may have been deleted, and the tombstone removed, so that a restore would bring the key back. The limit
 // is half of delete.retention.ms, as for a follower. A fresh copy is as safe as any consumer while it
-// advances. It gets a limit of at least 4*patience, so that it can end even if the setting is tiny.
+// advances. It gets a limit of at least 4*stepTimeout, so that it can end even if the setting is tiny.
 func (r *round) mayHaveMissedTombstones(p *partition) bool {
-	limit := p.topic.tombstones / 2
+	limit := p.topic.deleteRetention / 2
 	if p.Progress.Fresh {
-		limit = max(limit, 4*patience)
+		limit = max(limit, 4*stepTimeout)
 	}
-	return p.topic.isCompacted() && p.Progress.LastSize > 0 && r.now().Sub(p.reached) > limit
+	return p.topic.isCompacted() && p.Progress.LastSize > 0 && r.now().Sub(p.caughtUpAt) > limit
 }
 
 func (r *round) restart(p *partition) {
-	if p.topic == r.offsets {
+	if p.topic == r.offsetsTopic {
 		r.rereadOffsets()
 	}
 	p.restart()
 }
 
-func (p *partition) follow(piece source.Piece) ([]cut.Aborted, error) {
-	p.log.Offsets = p.topic.Kind == state.Followed
-	p.log.Schemas = p.topic.Role == state.Schemas
-	if !piece.Transactional && !p.log.Offsets {
+// followTransactions passes a piece to the partition's cut.Log, and returns the transactions that it aborts.
+func (p *partition) followTransactions(piece source.Piece) ([]cut.Aborted, error) {
+	p.log.IsOffsetsTopic = p.topic.Kind == state.Followed
+	p.log.HoldsSchemas = p.topic.Role == state.Schemas
+	if !piece.Transactional && !p.log.IsOffsetsTopic {
 		return nil, nil
 	}
-	p.log.Since = p.reached
+	p.log.Since = p.caughtUpAt
 	if p.Progress.Fresh {
 		p.log.Since = time.Time{}
 	}
@@ -144,7 +153,7 @@ func (r *round) store(ctx context.Context, p *partition, piece source.Piece, abo
 		p.continueWith(r.nextCopy())
 	}
 	p.Progress.Newest = max(p.Progress.Newest, piece.Newest)
-	p.measure(len(piece.Batches), r.began)
+	p.countBytes(len(piece.Batches), r.began)
 	return r.add(ctx, runOf(p.id, p.copy(), piece, aborted))
 }
 
@@ -156,17 +165,17 @@ func runOf(id state.PartitionID, number state.Copy, piece source.Piece, aborted 
 	return run
 }
 
-// pass moves the progress past a piece.
-func (p *partition) pass(piece source.Piece, now time.Time) {
+// advanceProgress moves the progress past a piece.
+func (p *partition) advanceProgress(piece source.Piece, now time.Time) {
 	p.Progress.Copied = piece.To
 	if len(piece.Batches) > 0 {
 		p.Progress.Last = state.Batch(piece.Last.Identity())
 		p.Progress.LastSize = int32(piece.Last.Size)
 	}
-	p.moved = true
+	p.gotBatches = true
 	p.sparse = p.sparse || piece.Sparse
 	p.Progress.Sparse = p.Progress.Sparse || piece.Sparse
 	if p.Progress.Fresh {
-		p.reached = now
+		p.caughtUpAt = now
 	}
 }

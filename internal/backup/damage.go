@@ -97,7 +97,7 @@ func (s *session) describeDamage() Damage {
 	return d
 }
 
-// describeLoss names a loss, of which the newest state needs a part.
+// describeLoss describes the offsets of a damaged object. needed is the part of them that the newest point needs.
 func describeLoss(newest *state.State, l journal.Loss, needed state.Piece) string {
 	users := "the newest restore point needs"
 	if needed.Empty() {

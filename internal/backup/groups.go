@@ -13,8 +13,8 @@ import (
 )
 
 // committedOffsets asks the coordinators for the offsets of all groups but share groups.
-func (a *admin) committedOffsets(ctx context.Context) (r requested) {
-	ctx, cancel := context.WithTimeout(ctx, adminLimit)
+func (a *admin) committedOffsets(ctx context.Context) (r requestedPositions) {
+	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
 	listed, err := a.Admin.ListGroups(ctx)
 	r.lack("the list of groups", err)
@@ -34,7 +34,7 @@ func (a *admin) committedOffsets(ctx context.Context) (r requested) {
 	return r
 }
 
-func (r *requested) add(group string, p client.TopicPartition, position state.Position) {
+func (r *requestedPositions) add(group string, p client.TopicPartition, position state.Position) {
 	r.commits = append(r.commits, state.Commit{CommitKey: state.CommitKey{Group: group, Topic: p.Topic, Partition: p.Partition}, Position: position})
 }
 
@@ -50,7 +50,7 @@ func (a *admin) readGroupConfigs(ctx context.Context, s *settings) {
 	if err == nil {
 		err = adminconn.ResponseError(response.ErrorCode, nil)
 	}
-	if !s.has("the configurations of groups", err) {
+	if !s.checkRead("the configurations of groups", err) {
 		return
 	}
 	var ids []string
@@ -58,7 +58,7 @@ func (a *admin) readGroupConfigs(ctx context.Context, s *settings) {
 		ids = append(ids, r.Name)
 	}
 	configs, err := a.Configs(ctx, client.GroupConfigs, ids)
-	s.has("a configuration", err)
+	s.checkRead("a configuration", err)
 	groups := map[string]state.Group{}
 	for _, id := range ids {
 		group := s.groups[id]

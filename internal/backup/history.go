@@ -12,42 +12,53 @@ import (
 	"barnabas/internal/protocol/record"
 )
 
-// maxUnwatched is the longest pause between rounds after which an unchanged leader epoch still shows an
-// unchanged log. In a longer one, a node may have been stopped and started from an older copy of its disk.
-// It then uses the same epochs again for other records, so the last copied batch is compared.
-const maxUnwatched = 15 * time.Second
+// maxPauseWithoutCheck is the longest pause between rounds after which an unchanged leader epoch still shows an
+// unchanged log. In a longer one, a node may have been stopped and started from an older copy of its disk. The node
+// then uses the same epochs again for other records, so the last copied batch is compared.
+const maxPauseWithoutCheck = 15 * time.Second
 
-// claim says that a partition's log continues what the partition was at a point.
-type claim struct {
+// historyCheck asks whether the leader's log of a partition continues the batches that a saved state of that partition
+// has. The saved state is the current one, or that of an earlier restore point.
+type historyCheck struct {
 	*partition
-	was state.Partition
+	saved state.Partition
 }
 
-// checkHistories keeps invariant 5.
+// checkHistories makes sure that each leader's log continues the stored batches, before more are fetched (invariant
+// 5).
+//
+// Suppose that the backup has copied up to offset 100, an unclean election truncates the log to 90, and producers then
+// write up to 120. Fetching from 100 would join two histories into a log that never existed. So the last copied batch
+// is compared with the log whenever the log may have diverged. If it has, the copy continues from an earlier restore
+// point that still matches, or else begins again at the log start.
 func (r *round) checkHistories(ctx context.Context) error {
-	paused := r.now().Sub(r.lastEnded) > maxUnwatched
-	var claims []claim
-	for p := range r.copied {
-		if p.err == nil && (p.checked != p.epoch || p.end < p.Progress.Copied || (paused && p.end > p.Progress.Copied)) {
-			p.distrust()
-			claims = append(claims, claim{partition: p, was: p.Partition})
+	paused := r.now().Sub(r.lastEnded) > maxPauseWithoutCheck
+	var checks []historyCheck
+	for p := range r.partitionsToFetch {
+		epochUnchecked := p.checkedEpoch != p.epoch
+		endMovedBack := p.end < p.Progress.Copied
+		grewDuringPause := paused && p.end > p.Progress.Copied
+		mayHaveDiverged := epochUnchecked || endMovedBack || grewDuringPause
+		if p.err == nil && mayHaveDiverged {
+			p.requireHistoryCheck()
+			checks = append(checks, historyCheck{partition: p, saved: p.Partition})
 		}
 	}
-	held, refuted, err := r.test(ctx, claims)
+	matching, diverged, err := r.compareLastBatches(ctx, checks)
 	if err != nil {
 		return err
 	}
-	for _, c := range held {
-		c.checked = c.epoch
+	for _, c := range matching {
+		c.checkedEpoch = c.epoch
 	}
-	if len(refuted) == 0 {
+	if len(diverged) == 0 {
 		return nil
 	}
-	parted, err := r.stepBack(ctx, refuted)
-	for _, p := range parted {
+	withoutPoint, err := r.rewindToEarlierPoints(ctx, diverged)
+	for _, p := range withoutPoint {
 		r.noteTruncation(p, p.Progress.Copied, p.start)
 		r.restart(p)
-		p.checked = p.epoch
+		p.checkedEpoch = p.epoch
 	}
 	return err
 }
@@ -57,124 +68,137 @@ func (r *round) noteTruncation(p *partition, copied, from kafka.Offset) {
 	r.note("The log of partition %s was truncated or replaced below offset %d. It is copied again from offset %d; earlier restore points have the old records.", p, copied, from)
 }
 
-// stepBack continues each partition from an earlier point that its log agrees with, which also has the
-// transactions that were open there. It returns the partitions for which it finds none.
-func (r *round) stepBack(ctx context.Context, refuted []*partition) (parted []*partition, err error) {
+// rewindToEarlierPoints continues each diverged partition from an earlier point that its log agrees with, and returns
+// the partitions for which it finds none. It tries the newest point first, then the point of one interval earlier, and
+// then doubles that time. So the point that it finds is not always the newest that matches.
+//
+// The copy cannot simply continue at the offset where the logs diverge, because only a point records which
+// transactions were open at its end. A point whose batches go beyond its end is skipped for an older one.
+func (r *round) rewindToEarlierPoints(ctx context.Context, diverged []*partition) (withoutPoint []*partition, err error) {
 	reader, err := journal.Open(ctx, r.location)
-	for back := time.Duration(0); err == nil && len(refuted) > 0; back = max(2*back, r.Interval) {
+	for back := time.Duration(0); err == nil && len(diverged) > 0; back = max(2*back, r.Interval) {
 		var point state.Point
 		point, err = reader.At(ctx, reader.Newest().Ended.Add(-back))
 		if err != nil {
 			break
 		}
-		var claims []claim
-		var later []*partition
-		for _, p := range refuted {
-			switch was := point.Partitions[p.id]; {
-			case !p.mayReturnTo(was):
-				parted = append(parted, p)
-			case was.End < was.Progress.Copied:
-				later = append(later, p)
+		var checks []historyCheck
+		var needOlderPoint []*partition
+		for _, p := range diverged {
+			switch saved := point.Partitions[p.id]; {
+			case !p.canResumeFrom(saved):
+				withoutPoint = append(withoutPoint, p)
+			case saved.End < saved.Progress.Copied:
+				needOlderPoint = append(needOlderPoint, p)
 			default:
-				claims = append(claims, claim{partition: p, was: was})
+				checks = append(checks, historyCheck{partition: p, saved: saved})
 			}
 		}
-		held, again, err := r.test(ctx, claims)
+		matching, stillDiverged, err := r.compareLastBatches(ctx, checks)
 		if err != nil {
 			return nil, err
 		}
-		for _, c := range held {
+		for _, c := range matching {
 			r.rewind(c, point.Began)
 		}
-		refuted = append(later, again...)
+		diverged = append(needOlderPoint, stillDiverged...)
 	}
 	// Without an earlier point, for whatever reason, the log start is always right.
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
 	}
-	return append(parted, refuted...), nil
+	return append(withoutPoint, diverged...), nil
 }
 
-// mayReturnTo reports whether the partition has only grown since it was another, and still has records of that time.
-func (p *partition) mayReturnTo(was state.Partition) bool {
-	dropped := len(was.Extents) - len(p.Extents)
-	return len(p.Extents) > 0 && dropped >= 0 && slices.Equal(was.Extents[dropped:], p.Extents) && was.Progress.Last.End > max(p.start, p.Start)
+// canResumeFrom reports whether the copy can continue from the partition's state at an earlier restore point. That
+// needs two things. The backup has only appended to the same copies since that point, although it may have dropped
+// extents below the log start. And the point's last batch is not below the log start, so it can be compared.
+func (p *partition) canResumeFrom(saved state.Partition) bool {
+	dropped := len(saved.Extents) - len(p.Extents)
+	onlyAppended := len(p.Extents) > 0 && dropped >= 0 && slices.Equal(saved.Extents[dropped:], p.Extents)
+	lastBatchRetained := saved.Progress.Last.End > max(p.start, p.Start)
+	return onlyAppended && lastBatchRetained
 }
 
-func (r *round) rewind(c claim, pointBegan time.Time) {
-	r.noteTruncation(c.partition, c.Progress.Copied, c.was.End)
-	was := c.was
-	was.Start = c.Start
-	was.Wanted = c.Wanted
-	was.Issued = c.Issued
-	was.Extents = c.Extents
-	was.Progress.Recopy = nil
-	c.resume(was, pointBegan)
+// rewind sets a partition back to the saved state that its log matches. The offsets from there on go to a new copy,
+// because earlier points still need the old batches at those offsets.
+func (r *round) rewind(c historyCheck, pointBegan time.Time) {
+	r.noteTruncation(c.partition, c.Progress.Copied, c.saved.End)
+	saved := c.saved
+	saved.Start = c.Start
+	saved.Wanted = c.Wanted
+	saved.Issued = c.Issued
+	saved.Extents = c.Extents
+	saved.Progress.Recopy = nil
+	c.resume(saved, pointBegan)
 	c.continueWith(r.nextCopy())
-	c.checked = c.epoch
+	c.checkedEpoch = c.epoch
 }
 
-// test compares the last batch of each claim with the log. A partition that fails is in neither result.
-func (r *round) test(ctx context.Context, claims []claim) (held []claim, refuted []*partition, err error) {
-	var open []claim
+// compareLastBatches fetches the last batch of each saved state from the leader, and compares the two. A log that ends
+// below the copy has diverged. If the batch is below the log start, nothing is left to compare, and the log counts as
+// matching. A partition whose request fails is in neither result.
+func (r *round) compareLastBatches(ctx context.Context, checks []historyCheck) (matching []historyCheck, diverged []*partition, err error) {
+	var fetched []historyCheck
 	var ranges []source.Range
-	for _, c := range claims {
-		switch last := c.was.Progress.Last; {
-		case c.was.Progress.Copied > c.end:
-			refuted = append(refuted, c.partition)
+	for _, c := range checks {
+		switch last := c.saved.Progress.Last; {
+		case c.saved.Progress.Copied > c.end:
+			diverged = append(diverged, c.partition)
 		case last.End <= c.start:
-			held = append(held, c)
+			matching = append(matching, c)
 		default:
 			from := max(last.Base, c.start)
-			open = append(open, c)
+			fetched = append(fetched, c)
 			ranges = append(ranges, source.Range{Partition: c.id, LeaderEpoch: c.epoch, From: from, Until: from + 1,
-				Bytes: c.was.Progress.LastSize, Compacted: c.topic.isCompacted()})
+				Bytes: c.saved.Progress.LastSize, Compacted: c.topic.isCompacted()})
 		}
 	}
-	found := make([]record.Identity, len(open))
-	failures, err := r.logs.Fetch(ctx, ranges, patience, func(i int, piece source.Piece) (bool, error) {
+	found := make([]record.Identity, len(fetched))
+	failures, err := r.logs.Fetch(ctx, ranges, stepTimeout, func(i int, piece source.Piece) (bool, error) {
 		found[i] = piece.Last.Identity()
 		return false, nil
 	})
 	if err != nil {
 		return nil, nil, err
 	}
-	var compacted []claim
-	for i, c := range open {
+	var compacted []historyCheck
+	for i, c := range fetched {
 		switch {
 		case failures[i] != nil:
 			c.fail(failures[i])
 		case found[i].IsZero():
 			compacted = append(compacted, c)
-		case found[i].Same(record.Identity(c.was.Progress.Last)):
-			held = append(held, c)
+		case found[i].Same(record.Identity(c.saved.Progress.Last)):
+			matching = append(matching, c)
 		default:
-			refuted = append(refuted, c.partition)
+			diverged = append(diverged, c.partition)
 		}
 	}
-	alsoHeld, alsoRefuted, err := r.testEpochs(ctx, compacted)
-	return append(held, alsoHeld...), append(refuted, alsoRefuted...), err
+	alsoMatching, alsoDiverged, err := r.compareEpochEnds(ctx, compacted)
+	return append(matching, alsoMatching...), append(diverged, alsoDiverged...), err
 }
 
-// testEpochs tests the claims whose last batches are gone by the ends of their leader epochs.
-func (r *round) testEpochs(ctx context.Context, claims []claim) (held []claim, refuted []*partition, err error) {
-	queries := make([]source.EpochQuery, len(claims))
-	for i, c := range claims {
-		queries[i] = source.EpochQuery{Partition: c.id, LeaderEpoch: c.epoch, Epoch: c.was.Progress.Last.Epoch}
+// compareEpochEnds decides the checks whose last batches compaction has removed. As a follower does, it asks the
+// leader where the batch's leader epoch ends. The log matches if it has that epoch at least up to the batch's end.
+func (r *round) compareEpochEnds(ctx context.Context, checks []historyCheck) (matching []historyCheck, diverged []*partition, err error) {
+	queries := make([]source.EpochQuery, len(checks))
+	for i, c := range checks {
+		queries[i] = source.EpochQuery{Partition: c.id, LeaderEpoch: c.epoch, Epoch: c.saved.Progress.Last.Epoch}
 	}
-	ends, err := r.logs.EpochEnds(ctx, queries, patience)
+	ends, err := r.logs.EpochEnds(ctx, queries, stepTimeout)
 	if err != nil {
 		return nil, nil, err
 	}
-	for i, c := range claims {
-		switch last := c.was.Progress.Last; {
+	for i, c := range checks {
+		switch last := c.saved.Progress.Last; {
 		case ends[i].Err != nil:
 			c.fail(ends[i].Err)
 		case ends[i].Epoch == last.Epoch && ends[i].End >= last.End:
-			held = append(held, c)
+			matching = append(matching, c)
 		default:
-			refuted = append(refuted, c.partition)
+			diverged = append(diverged, c.partition)
 		}
 	}
-	return held, refuted, nil
+	return matching, diverged, nil
 }

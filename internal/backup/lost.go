@@ -7,16 +7,16 @@ import (
 	"barnabas/internal/protocol/kafka"
 )
 
-// noteLost records that the offsets of a partition from one on, and below its log start, were never copied (invariant 9).
+// noteLost records that the offsets between from and the partition's log start were never copied (invariant 9).
 func (r *round) noteLost(p *partition, from kafka.Offset) {
-	lost := state.LostRange{Name: p.topic.Name, From: from, To: p.start, Offsets: int64(p.start - from), Since: p.reached, Noticed: r.now()}
+	lost := state.LostRange{Name: p.topic.Name, From: from, To: p.start, Offsets: int64(p.start - from), Since: p.caughtUpAt, Noticed: r.now()}
 	r.lost[p.id] = state.AppendLost(r.lost[p.id], lost)
 	r.counts.lost += lost.Offsets
 	r.note("The offsets %d to %d of partition %s were deleted before they were copied.", from, p.start-1, p)
 }
 
-// saveLost forgets the ranges that are older than the retention, and adds the others to the next state.
-// The backup would have deleted the records of those by then, even if it had copied them.
+// saveLost forgets the ranges that were noticed longer ago than the backup's retention, and adds the others to the
+// next state. Even if the backup had copied the records of such an old range, it would have deleted them by now.
 func (r *round) saveLost(next *state.State) {
 	expired := func(lost state.LostRange) bool { return r.began.Sub(lost.Noticed) > r.Retention }
 	for id, ranges := range r.lost {

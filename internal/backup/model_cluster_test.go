@@ -281,7 +281,7 @@ func (c *modelCluster) compact(l *modelLog) {
 			return false
 		}
 		b.cleaned = earlier(b.cleaned, c.clock)
-		expired := c.clock.Sub(b.cleaned) > defaultTombstones
+		expired := c.clock.Sub(b.cleaned) > defaultDeleteRetention
 		if b.marker {
 			return expired
 		}
@@ -528,11 +528,13 @@ func (c *modelCluster) settings(context.Context, settings, map[string]inspect.To
 	return settings{access: state.Access{ACLs: slices.Clone(c.acls)}}
 }
 
-func (c *modelCluster) committedOffsets(context.Context) requested { return c.positions(c.committed) }
+func (c *modelCluster) committedOffsets(context.Context) requestedPositions {
+	return c.positions(c.committed)
+}
 
-func (c *modelCluster) shareOffsets(context.Context) requested { return c.positions(c.shared) }
+func (c *modelCluster) shareOffsets(context.Context) requestedPositions { return c.positions(c.shared) }
 
-func (c *modelCluster) positions(offsets map[state.CommitKey]kafka.Offset) (r requested) {
+func (c *modelCluster) positions(offsets map[state.CommitKey]kafka.Offset) (r requestedPositions) {
 	c.meanwhile()
 	for key, offset := range offsets {
 		r.commits = append(r.commits, state.Commit{CommitKey: key, Position: state.Position{Offset: offset}})

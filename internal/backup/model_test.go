@@ -200,7 +200,7 @@ func (m *model) step() {
 		_, err = m.runner.recopy(ctx, 0)
 	}
 	if err == nil {
-		err = m.runner.keepUp(ctx, m.runner.session)
+		err = m.runner.runUpkeep(ctx, m.runner.session)
 	}
 	if err != nil && !errors.Is(err, errModelFailure) {
 		m.t.Fatal(err)
@@ -215,7 +215,7 @@ func (m *model) check(result Result) {
 	m.seen[point.Number] = restored
 	// An idle round vouches for the last point.
 	point.Began = m.runner.session.lastBegan
-	v := verdict{world: m.world, Point: point, restored: restored, complete: len(point.Lacks) == 0}
+	v := pointCheck{world: m.world, Point: point, restored: restored, complete: len(point.Lacks) == 0}
 	m.checkLostRanges(point)
 	for _, check := range []func() error{v.records, v.tables, v.transactions, v.applications, v.positions} {
 		if err := check(); err != nil {
@@ -256,15 +256,15 @@ func (m *model) checkAtRest() {
 	}
 }
 
-// verdict compares a point with what has happened.
-type verdict struct {
+// pointCheck compares a point with what has happened.
+type pointCheck struct {
 	*world
 	state.Point
 	restored contents
 	complete bool
 }
 
-func (v verdict) logs(yield func(*modelLog) bool) {
+func (v pointCheck) logs(yield func(*modelLog) bool) {
 	for _, t := range v.lives {
 		for _, l := range t.logs {
 			if t.name != kafka.ConsumerOffsetsTopic && t.name != "configs" && !yield(l) {
@@ -275,9 +275,9 @@ func (v verdict) logs(yield func(*modelLog) bool) {
 }
 
 // has reports whether a point has a record's transaction.
-func (v verdict) has(t *txn) bool { return t == nil || v.restored[t.witness] }
+func (v pointCheck) has(t *txn) bool { return t == nil || v.restored[t.witness] }
 
-func (v verdict) wasAcknowledged(f *fact) bool {
+func (v pointCheck) wasAcknowledged(f *fact) bool {
 	if f.txn != nil {
 		return f.txn.committed && f.txn.decided.Before(v.Began)
 	}
@@ -285,7 +285,7 @@ func (v verdict) wasAcknowledged(f *fact) bool {
 }
 
 // records checks the rule of a restore point, that it is of one history, and that it has its schemas.
-func (v verdict) records() error {
+func (v pointCheck) records() error {
 	for l := range v.logs {
 		var lost time.Time
 		for _, f := range l.facts {
@@ -314,7 +314,7 @@ func (v verdict) records() error {
 }
 
 // tables checks that each key of a compacted partition has the value that it had at the point's end.
-func (v verdict) tables() error {
+func (v pointCheck) tables() error {
 	for l := range v.logs {
 		if !l.topic.compacted() || l.topic.name == "connect-offsets" {
 			continue
@@ -348,7 +348,7 @@ func setKey(table map[string]string, f *fact) {
 }
 
 // isExact reports whether a point promises that a transaction is whole, and comes with its positions.
-func (v verdict) isExact(t *txn) bool {
+func (v pointCheck) isExact(t *txn) bool {
 	if t == nil || t.version == 2 {
 		return t != nil
 	}
@@ -356,7 +356,7 @@ func (v verdict) isExact(t *txn) bool {
 }
 
 // transactions checks that the exact ones are whole, and come with those that they follow.
-func (v verdict) transactions() error {
+func (v pointCheck) transactions() error {
 	producers := slices.Clone(v.producers)
 	for _, a := range v.apps {
 		producers = append(producers, &a.producer)
@@ -379,7 +379,7 @@ func (v verdict) transactions() error {
 	return nil
 }
 
-func (v verdict) transaction(t *txn, leftOut []*txn) error {
+func (v pointCheck) transaction(t *txn, leftOut []*txn) error {
 	if t.witness == nil || !v.isExact(t) {
 		return nil
 	}
@@ -398,7 +398,7 @@ func (v verdict) transaction(t *txn, leftOut []*txn) error {
 }
 
 // applications checks that none skips a record, and that those with exact transactions repeat none.
-func (v verdict) applications() error {
+func (v pointCheck) applications() error {
 	for _, a := range v.apps {
 		for _, l := range a.input.logs {
 			position := v.position(a, l)
@@ -423,7 +423,7 @@ func (v verdict) applications() error {
 	return nil
 }
 
-func (v verdict) position(a *app, l *modelLog) (position kafka.Offset) {
+func (v pointCheck) position(a *app, l *modelLog) (position kafka.Offset) {
 	if a.positions.topic.name == kafka.ConsumerOffsetsTopic {
 		return v.Positions[state.PositionKey{Group: a.name, Topic: l.topic.id, Partition: l.number}].Offset
 	}
@@ -437,7 +437,7 @@ func (v verdict) position(a *app, l *modelLog) (position kafka.Offset) {
 }
 
 // positions checks that none is past its records, and that a group has one that it had during the round.
-func (v verdict) positions() error {
+func (v pointCheck) positions() error {
 	for key, position := range v.Positions {
 		p := v.Partitions[state.PartitionID{Topic: key.Topic, Partition: key.Partition}]
 		if position.Offset > p.End || (slices.Contains(watchers, key.Group) && v.history[key] == nil) {

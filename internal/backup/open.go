@@ -36,22 +36,26 @@ func (r *Runner) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := r.accept(ctx, s, listing, store); err != nil {
+	if err := r.checkJournal(ctx, s, listing, store); err != nil {
 		s.writer.Close()
 		return err
 	}
 	s.resume()
 	r.session = s
-	r.confirmed = true
+	r.identityConfirmed = true
 	return nil
 }
 
-func (r *Runner) accept(ctx context.Context, s *session, listing source.Listing, store *objectstore.Probed) error {
+// checkJournal checks that the journal is this cluster's, that its scope is not wider than the Runner's, and that the
+// store accepts writes.
+func (r *Runner) checkJournal(ctx context.Context, s *session, listing source.Listing, store *objectstore.Probed) error {
 	if last, ok := s.writer.Last(); ok {
 		known := identity{name: fmt.Sprint("restore point ", last.Number), cluster: last.Cluster.ID, topics: slices.Clone(last.Cluster.InternalTopics)}
-		// A backup that has been running has seen the last topics being deleted. Internal ones stay.
+		// The cluster is recognized by a topic that it shares with the point. But all ordinary topics may have been
+		// deleted since. So a Runner that has already confirmed the identity compares topics only if the point has
+		// internal ones, which are never deleted.
 		for id := range last.Topics {
-			if !r.confirmed || len(last.Cluster.InternalTopics) > 0 {
+			if !r.identityConfirmed || len(last.Cluster.InternalTopics) > 0 {
 				known.topics = append(known.topics, id)
 			}
 		}
@@ -66,12 +70,13 @@ func (r *Runner) accept(ctx context.Context, s *session, listing source.Listing,
 	// The probe also keeps the rounds from fetching while the store refuses writes.
 	weakness, err := store.Probe(ctx, r.location.Prefix+probePrefix)
 	if weakness != "" {
-		s.opening.warn("The store %s, so a second instance could damage this backup. Run only one.", weakness)
+		s.openDiagnostics.warn("The store %s, so a second instance could damage this backup. Run only one.", weakness)
 	}
 	return err
 }
 
-// checkGenerations checks the generations of 0.3 if there is no journal yet, and returns the number of its first entry.
+// checkGenerations checks the generations of 0.3 if there is no journal yet. It returns the number for the first entry
+// of a new journal, which continues the numbers of the generations.
 func (s *session) checkGenerations(ctx context.Context, listing source.Listing) (int64, error) {
 	newest, err := journal.Newest(ctx, s.location)
 	if newest > 0 || err != nil {
@@ -84,7 +89,7 @@ func (s *session) checkGenerations(ctx context.Context, listing source.Listing) 
 	for _, number := range numbers {
 		x, err := generation.Read(ctx, s.Bucket, number)
 		if inspect.IsUnusable(err) {
-			s.opening.warn("Generation %d cannot be read: %v", number, err)
+			s.openDiagnostics.warn("Generation %d cannot be read: %v", number, err)
 			continue
 		}
 		if err != nil {
@@ -108,7 +113,8 @@ type identity struct {
 	topics        []state.ID
 }
 
-// check also recognizes a new cluster that was formatted with the old cluster id.
+// check returns ErrOtherCluster if the cluster has another id, or has none of the known topics. The second test
+// recognizes a new cluster that was formatted with the old cluster id.
 func (i identity) check(listing source.Listing) error {
 	const advice = "Give this cluster its own prefix, and restore from the old one"
 	if i.cluster != listing.ClusterID {

@@ -22,18 +22,23 @@ type partition struct {
 	// only set in what save returns.
 	state.Partition
 	// log has the transactions at Progress.Copied.
-	log     cut.Log
-	reached time.Time
-	// checked is the epoch of the leader whose log is known to continue the copy.
-	checked kafka.LeaderEpoch
-	// segments are those of a tiered partition, and dated is the offset whose time Oldest is.
-	segments []state.ID
-	dated    kafka.Offset
-	reading
+	log cut.Log
+	// caughtUpAt is when the last attempt began that read the partition to its end, or when a fresh copy last
+	// advanced.
+	caughtUpAt time.Time
+	// checkedEpoch is the epoch of the leader whose log is known to continue the copy. It is kafka.NoLeaderEpoch if
+	// the next attempt must check the history.
+	checkedEpoch kafka.LeaderEpoch
+	// segments are the remote segments of a tiered partition. datedOffset is the first unprotected offset at the time
+	// when Oldest was looked up, so that the lookup is not repeated for the same offset.
+	segments    []state.ID
+	datedOffset kafka.Offset
+	attemptState
 }
 
-// reading is what the current attempt knows of a partition.
-type reading struct {
+// attemptState is what the current attempt knows of a partition. Its start and end are the leader's log start and high
+// watermark, whereas Start and End of state.Partition are what the restore point has.
+type attemptState struct {
 	start, firstEnd, end kafka.Offset
 	hasEnd               bool
 	// laterEnds were read between firstEnd and end.
@@ -41,8 +46,9 @@ type reading struct {
 	epoch     kafka.LeaderEpoch
 	// err says why the partition is not read to its end.
 	err error
-	// moved is set if batches were fetched, and sparse if some offsets had no record.
-	moved, sparse bool
+	// gotBatches is set if this attempt has fetched batches, and sparse if some of their offsets had no record.
+	// Progress.Sparse, in contrast, stays set across attempts until the point's end moves.
+	gotBatches, sparse bool
 }
 
 func (p *partition) String() string { return fmt.Sprintf("%s-%d", p.topic.Name, p.id.Partition) }
@@ -53,7 +59,7 @@ func (p *partition) resume(saved state.Partition, pointBegan time.Time) {
 	if saved.Progress.Copied > saved.End {
 		p.log = cut.Resume(saved.Progress.Pending)
 	}
-	p.reached = cmp.Or(saved.Progress.Reached, pointBegan)
+	p.caughtUpAt = cmp.Or(saved.Progress.Reached, pointBegan)
 	p.Progress.Pending = nil
 	p.Progress.Reached = time.Time{}
 }
@@ -61,47 +67,51 @@ func (p *partition) resume(saved state.Partition, pointBegan time.Time) {
 // save returns the partition for a point that began at a time.
 func (p *partition) save(began time.Time) state.Partition {
 	saved := p.Partition
-	if p.topic.isRead() && p.Progress.Copied > p.End {
+	if p.topic.isFetched() && p.Progress.Copied > p.End {
 		saved.Progress.Pending = p.log.Transactions()
 	}
-	if p.topic.isRead() && !p.reached.Equal(began) {
-		saved.Progress.Reached = p.reached
+	if p.topic.isFetched() && !p.caughtUpAt.Equal(began) {
+		saved.Progress.Reached = p.caughtUpAt
 	}
 	return saved
 }
 
-// reset forgets all but the highest end. The partition has no part in the rest of the attempt's cut.
+// reset forgets the copy and all that was read, except for Wanted and Issued. The partition has no part in the rest of
+// the attempt's cut.
 func (p *partition) reset() {
-	p.reading = reading{epoch: kafka.NoLeaderEpoch}
+	p.attemptState = attemptState{epoch: kafka.NoLeaderEpoch}
 	p.segments = nil
-	p.dated = kafka.NoOffset
-	p.distrust()
+	p.datedOffset = kafka.NoOffset
+	p.requireHistoryCheck()
 	p.restart()
 }
 
 // restart drops the copy, so that the next one begins at the log start.
 func (p *partition) restart() {
 	p.Partition = state.Partition{Start: p.start, End: p.start, Wanted: p.Wanted, Issued: p.Issued}
-	if p.topic.isRead() {
+	if p.topic.isFetched() {
 		p.Progress = state.Progress{Copied: p.start, Fresh: true}
 	}
 	p.log = cut.Log{}
-	p.reached = time.Time{}
+	p.caughtUpAt = time.Time{}
 }
 
-func (p *partition) distrust() { p.checked = kafka.NoLeaderEpoch }
+// requireHistoryCheck makes the next checkHistories compare the copy with the leader's log.
+func (p *partition) requireHistoryCheck() { p.checkedEpoch = kafka.NoLeaderEpoch }
 
+// fail excludes the partition from the rest of the attempt, and keeps the first error. Any error but a backlog may
+// hide a change of the log, so the history is checked again.
 func (p *partition) fail(err error) {
 	p.err = cmp.Or(p.err, err)
 	if !errors.Is(err, source.ErrBacklog) {
-		p.distrust()
+		p.requireHistoryCheck()
 	}
 }
 
 // isDenied reports whether the backup may not read the partition. Waiting for it would not help.
 func (p *partition) isDenied() bool { return errors.Is(p.err, client.ErrTopicAuthorization) }
 
-// advance moves the end of the partition to that of its copy.
+// advance moves the end that the restore point has to the end of the stored batches.
 func (p *partition) advance() {
 	p.End = p.Progress.Copied
 	p.Transactions = p.log.Transactions()

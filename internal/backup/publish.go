@@ -15,13 +15,13 @@ import (
 
 // publish moves the ends as far as the attempt allows, and writes the restore point.
 func (r *round) publish(ctx context.Context) (Result, error) {
-	if r.isWhole() {
-		r.cut()
+	if r.isCut() {
+		r.advanceToCut()
 	} else {
-		r.advancePlain()
+		r.advanceWithoutCut()
 	}
 	r.publishPositions()
-	r.remark()
+	r.collectDiagnostics()
 	dropped := r.noteDropped()
 	r.Progress("writing the restore point")
 	header := state.Header{Began: r.began, Ended: r.now(), Lacks: r.lacks, Notes: r.notes}
@@ -36,19 +36,19 @@ func (r *round) publish(ctx context.Context) (Result, error) {
 	r.lastBegan = r.began
 	r.last = state.Point{Header: header, State: next}
 	result := Result{Point: r.last, Written: written, Warnings: r.warnings, Dropped: dropped, Lost: r.counts.lost}
-	r.expose(&result)
+	r.addUnprotected(&result)
 	return result, nil
 }
 
-// cut chooses the transactions, and moves all starts and ends.
-func (r *round) cut() {
+// advanceToCut chooses the transactions of the cut, and moves the start and end of each partition that was read.
+func (r *round) advanceToCut() {
 	logs := map[kafka.TopicPartition]*cut.Log{}
-	for p := range r.copied {
+	for p := range r.partitionsToFetch {
 		if p.err == nil && !p.log.Empty() {
 			p.log.FirstEnd = p.firstEnd
 			p.log.LaterEnds = p.laterEnds
 			p.log.End = p.end
-			p.log.Positions = p.topic.holdsPositions()
+			p.log.HoldsPositions = p.topic.holdsPositions()
 			logs[kafka.TopicPartition{Topic: p.topic.Name, Partition: p.id.Partition}] = &p.log
 		}
 	}
@@ -59,17 +59,18 @@ func (r *round) cut() {
 		undecided.AddTopic(name)
 	}
 	r.cluster.Undecided = &undecided
-	for p := range r.copied {
+	for p := range r.partitionsToFetch {
 		if p.err == nil {
 			p.moveStart()
 			p.advance()
-			r.renew(p)
+			r.updateRecopy(p)
 		}
 	}
 }
 
-// topicsWithUnknownPositions returns the topics with newly committed transactions, if the groups' offsets
-// were read by request. Nothing then shows whether those of a transaction are among them.
+// topicsWithUnknownPositions returns the topics with newly committed transactions, if the groups' offsets were read
+// with OffsetFetch. Its response does not show which transaction committed an offset, so the point may have a
+// transaction without its offsets. The caller names these topics as undecided.
 func (r *round) topicsWithUnknownPositions(logs map[kafka.TopicPartition]*cut.Log) (names []string) {
 	if r.committed == nil || len(r.committed.commits) == 0 {
 		return nil
@@ -82,46 +83,71 @@ func (r *round) topicsWithUnknownPositions(logs map[kafka.TopicPartition]*cut.Lo
 	return names
 }
 
-// advancePlain moves the ends that are right with the positions and transactions of the last cut (invariant 4).
-func (r *round) advancePlain() {
-	if r.newRole {
+// advanceWithoutCut moves those ends that can move after an attempt that is no cut (invariant 4).
+//
+// Suppose that one partition has no leader. The point keeps the log starts, positions and transactions of the last
+// cut, but it can add the records that were written outside transactions: a restored application may then repeat
+// output, but skips no input. The new ends also pass the batches of newer transactions. The point lists those as not
+// included, so a restore leaves them out.
+//
+// A partition keeps its old end if it holds positions, if DeleteRecords has removed records above that end, or if it
+// may lack the records that replace compacted ones. Any other end moves as far as the batches are stored, even if the
+// partition has failed.
+//
+// No end moves if a topic that may hold schemas is behind, or if a role has just been recognized. A new record could
+// otherwise refer to a schema that the point lacks.
+func (r *round) advanceWithoutCut() {
+	if r.learnedRole {
 		return
 	}
-	for p := range r.copied {
-		if p.mayHoldSchemas() && !p.isDenied() && (p.err != nil || !p.isSettled()) {
+	for p := range r.partitionsToFetch {
+		if p.mayHoldSchemas() && !p.isDenied() && p.mayLackRecords() {
 			return
 		}
 	}
-	for p := range r.copied {
-		if !p.topic.holdsPositions() && !p.Progress.Purged && p.isSettled() {
+	for p := range r.partitionsToFetch {
+		if !p.topic.holdsPositions() && !p.Progress.Purged && p.hasReplacingRecords() {
 			p.advance()
 		}
 	}
 }
 
-// mayHoldSchemas is also true of a topic that has a registry's form, and may have records that were never seen.
+// mayHoldSchemas reports whether the partition is known to hold schemas, or may turn out to. A role is recognized from
+// records, so a compacted topic with one partition counts while it may have records and none has been fetched.
 func (p *partition) mayHoldSchemas() bool {
 	unseen := p.Progress.LastSize == 0 && (p.Progress.Fresh || p.Wanted > p.Progress.Copied)
 	t := p.topic
-	return t.Role == state.Schemas || (unseen && t.Kind == state.Copied && t.isCompacted() && t.Partitions == 1)
+	looksLikeRegistry := t.Kind == state.Copied && t.Partitions == 1 && t.isCompacted()
+	return t.Role == state.Schemas || (unseen && looksLikeRegistry)
 }
 
-// isSettled reports whether the copy has the records that replace those that compaction has removed from it (invariant 6).
-func (p *partition) isSettled() bool {
+// mayLackRecords reports whether the attempt has failed to read the partition to its end, or compaction has
+// removed records whose replacements may be missing from the copy.
+func (p *partition) mayLackRecords() bool { return p.err != nil || !p.hasReplacingRecords() }
+
+// hasReplacingRecords reports whether the copy has the records that replace those that compaction has removed from it
+// (invariant 6). That is trivially true if no fetch above the point's end was sparse, as in a topic without compaction.
+//
+// Suppose that an attempt reads the end 100, a key gets a new value at 105, and the cleaner removes its old value at
+// 95 before that is fetched. A point that ends at 100 would lack the key. So after a sparse fetch the end may move
+// only when a later attempt has read to its own end without meeting another gap. No committed transaction may be left
+// out either, because the new value may be in it.
+func (p *partition) hasReplacingRecords() bool {
 	_, leftOut := p.log.FirstCommitted()
-	return !p.Progress.Sparse || (p.err == nil && !p.sparse && !leftOut)
+	readToEndWithoutGaps := p.err == nil && !p.sparse
+	return !p.Progress.Sparse || (readToEndWithoutGaps && !leftOut)
 }
 
-// remark collects what the point lacks (invariant 2), and the warnings.
-func (r *round) remark() {
-	if !r.isWhole() {
-		r.lack(state.LacksCut, cmp.Or(r.blocked, r.again))
+// collectDiagnostics collects what the point lacks (invariant 2), and the warnings.
+func (r *round) collectDiagnostics() {
+	if !r.isCut() {
+		r.lack(state.LacksCut, cmp.Or(r.blockedBy, r.retryReason))
 	}
-	for _, other := range []remarks{r.opening, r.settings.remarks, r.shared.remarks} {
+	for _, other := range []diagnostics{r.openDiagnostics, r.settings.diagnostics, r.shareOffsets.diagnostics} {
 		r.addAll(other)
 	}
 	if r.committed != nil {
-		r.addAll(r.committed.remarks)
+		r.addAll(r.committed.diagnostics)
 	}
 	if r.cluster.MayRepeat {
 		r.warn("Exactly-once applications may repeat records after a restore, because the backup cannot read %s. It needs DESCRIBE and READ on that topic.", kafka.ConsumerOffsetsTopic)
@@ -132,28 +158,28 @@ func (r *round) remark() {
 		}
 	}
 	for _, t := range r.topics {
-		r.remarkOn(t)
+		r.diagnoseTopic(t)
 	}
 }
 
-func (r *round) remarkOn(t *topic) {
+func (r *round) diagnoseTopic(t *topic) {
 	switch secrets := secretsOf(t.Role); {
 	case secrets != "" && t.Kind == state.Copied:
 		r.warn("The backup has the records of %s: %s, with any passwords in them.", t.Name, secrets)
 	case t.Kind == state.Unprotected && r.Scope.Include != nil:
 		r.warn("The records of %s are not protected: %s.", t.Name, t.Reason)
 	}
-	if t.hidden != nil {
-		r.lack("the changes of topic "+t.Name, t.hidden)
-	} else if t.undescribed != nil {
-		r.lack("the configuration of topic "+t.Name, t.undescribed)
+	if t.metadataErr != nil {
+		r.lack("the changes of topic "+t.Name, t.metadataErr)
+	} else if t.configErr != nil {
+		r.lack("the configuration of topic "+t.Name, t.configErr)
 	}
 	for i := 0; t.Kind == state.Copied && i < len(t.partitions); i++ {
 		p := t.partitions[i]
-		r.date(p)
-		if p.isDenied() && t.hidden == nil {
+		r.setOldestMissing(p)
+		if p.isDenied() && t.metadataErr == nil {
 			r.lack("the records of topic "+t.Name, p.err)
-		} else if p.err != nil && t.hidden == nil {
+		} else if p.err != nil && t.metadataErr == nil {
 			r.lack("the newest records of partition "+p.String(), p.err)
 		}
 	}
@@ -172,21 +198,23 @@ func (r *round) noteDropped() (dropped []string) {
 	return dropped
 }
 
-// protectedEnd is the offset below which the point has all that was acknowledged before it.
+// protectedEnd is the offset below which the point has all records that were acknowledged before the round. If the
+// attempt is no cut, that ends at the first committed transaction that the point leaves out.
 func (r *round) protectedEnd(p *partition) kafka.Offset {
 	end := max(p.Start, p.End)
-	if first, leftOut := p.log.FirstCommitted(); leftOut && !r.isWhole() {
+	if first, leftOut := p.log.FirstCommitted(); leftOut && !r.isCut() {
 		return min(end, max(p.Start, first))
 	}
 	return end
 }
 
-// date sets the time of the oldest record that a copied partition lacks.
-func (r *round) date(p *partition) {
+// setOldestMissing estimates the time of the oldest record that the point lacks in a copied partition. That record has
+// not been read, so the estimate is the newest copied timestamp, or the beginning of the last round.
+func (r *round) setOldestMissing(p *partition) {
 	switch {
 	case p.err == nil && r.protectedEnd(p) >= p.Wanted:
 		p.Oldest = time.Time{}
-	case p.moved && p.Progress.Newest > 0 && r.protectedEnd(p) == p.Progress.Copied:
+	case p.gotBatches && p.Progress.Newest > 0 && r.protectedEnd(p) == p.Progress.Copied:
 		p.Oldest = earlier(time.UnixMilli(p.Progress.Newest).UTC(), r.began)
 	case p.Oldest.IsZero():
 		p.Oldest = cmp.Or(r.lastBegan, r.began)
@@ -222,15 +250,16 @@ func (r *round) nextState() *state.State {
 			}
 		}
 	}
-	for number, p := range r.kept.partitions {
-		next.Topics[r.kept.id] = r.kept.topic
-		next.Partitions[state.PartitionID{Topic: r.kept.id, Partition: int32(number)}] = p
+	for number, p := range r.savedOffsetsTopic.partitions {
+		next.Topics[r.savedOffsetsTopic.id] = r.savedOffsetsTopic.topic
+		next.Partitions[state.PartitionID{Topic: r.savedOffsetsTopic.id, Partition: int32(number)}] = p
 	}
 	return next
 }
 
-// expose counts the unprotected records of each topic, and dates them by its worst partition.
-func (r *round) expose(result *Result) {
+// addUnprotected adds to a result how many offsets of each topic are unprotected, and the time of the oldest of them
+// in any partition.
+func (r *round) addUnprotected(result *Result) {
 	result.Unprotected = map[state.ID]Exposure{}
 	if r.Scope.Include == nil {
 		result.Newest = map[state.ID]time.Time{}
@@ -277,7 +306,7 @@ func (s *session) report(result Result, status *Status) {
 		}
 	}
 	status.OldestTransaction = time.Time{}
-	for p := range s.copied {
+	for p := range s.partitionsToFetch {
 		for _, t := range p.Transactions {
 			if !t.Committed && !t.Included {
 				status.OldestTransaction = earlier(status.OldestTransaction, cmp.Or(t.Since, s.opened))

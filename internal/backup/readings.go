@@ -10,19 +10,14 @@ import (
 	"barnabas/internal/protocol/kafka"
 )
 
-// A reading is one pass over the ends of the topics that have had transactions of version 1. The readings stop when
-// each producer has been absent from four listings of the transactions in PrepareCommit, or from up to 32 after a
-// cut that failed. One reading is enough if nothing has moved. A cluster without version 1 has readings only in the
-// backup's first round.
-
 const (
-	// A round reads the ends again until each producer has been idle in some listings of the transactions.
-	// Their number rises to the most after an undecided cut, and falls by one after another.
+	// minIdleListings and maxIdleListings bound session.idleListings. In this file, a listing is a ListTransactions
+	// request for the state PrepareCommit, and not a listing of topics.
 	minIdleListings = 4
 	maxIdleListings = 32
-	// maxListings and readingsLimit end the readings in any case.
-	maxListings   = 48
-	readingsLimit = 2 * time.Second
+	// maxListings and readingsTimeout end the readings in any case.
+	maxListings     = 48
+	readingsTimeout = 2 * time.Second
 	// The pause for markers that are being written doubles from the first value to the second.
 	firstReadingPause = 2 * time.Millisecond
 	lastReadingPause  = 64 * time.Millisecond
@@ -32,7 +27,8 @@ const (
 type readings struct {
 	// committing has the producers that were in PrepareCommit after a reading, if the transactions were listed then.
 	committing map[int]map[kafka.ProducerID]bool
-	// visible has the producers of version 1 that a listing would have shown.
+	// visible has the producers of version 1 whose transactional ids the backup may describe. Only for those does the
+	// absence from a listing show that they were idle.
 	visible map[kafka.ProducerID]bool
 	// lastReading is the number of the newest reading.
 	lastReading int
@@ -44,24 +40,32 @@ func (r *readings) idle(producer kafka.ProducerID, reading int) bool {
 	return listed && r.visible[producer] && !committing[producer]
 }
 
-// mayHaveVersion1 reports whether a partition takes part in the later readings. All do until the first cut.
-func (r *round) mayHaveVersion1(p *partition) bool { return p.topic.hasVersion1 || r.idleListings == 0 }
+// mayHaveVersion1 reports whether a partition takes part in the later readings. All do until the session's first cut,
+// because only fetched batches show which topics have transactions of version 1.
+func (r *round) mayHaveVersion1(p *partition) bool {
+	beforeFirstCut := r.idleListings == 0
+	return p.topic.hasVersion1 || beforeFirstCut
+}
 
 // readLaterEnds reads the ends of the topics with transactions of version 1 several times, so that each
 // producer is likely to be between two commits during one of the readings.
+//
+// It lists the committing producers and takes a reading, in turn. It stops as soon as none is committing and no end
+// has moved, or when each producer has been absent from idleListings listings, which need not be consecutive. A
+// listing that fails counts toward that number, but is no evidence for the cut that a producer was idle.
 func (r *round) readLaterEnds(ctx context.Context) error {
 	r.committing = map[int]map[kafka.ProducerID]bool{}
-	if !slices.ContainsFunc(slices.Collect(r.copied), r.mayHaveVersion1) {
+	if !slices.ContainsFunc(slices.Collect(r.partitionsToFetch), r.mayHaveVersion1) {
 		return nil
 	}
-	deadline := r.now().Add(readingsLimit)
+	deadline := r.now().Add(readingsTimeout)
 	pause := firstReadingPause
 	// busy counts the listings in which each producer was committing, and busiest is the highest count.
 	busy := map[kafka.ProducerID]int{}
 	busiest := 0
 	for listings := 1; ; listings++ {
 		// Without a listing, the order of the batches can still decide.
-		committing, err := r.logs.Committing(ctx, readingsLimit)
+		committing, err := r.logs.Committing(ctx, readingsTimeout)
 		if err == nil {
 			r.committing[r.lastReading] = committing
 		}
@@ -74,8 +78,11 @@ func (r *round) readLaterEnds(ctx context.Context) error {
 			busiest = max(busiest, busy[producer])
 		}
 		atRest := !moved && len(committing) == 0
-		enough := listings-busiest >= max(r.idleListings, minIdleListings)
-		if atRest || enough || listings == maxListings || r.now().After(deadline) {
+		fewestAbsences := listings - busiest
+		if atRest || fewestAbsences >= max(r.idleListings, minIdleListings) {
+			return nil
+		}
+		if listings == maxListings || r.now().After(deadline) {
 			return nil
 		}
 		if len(committing) == 0 {
@@ -103,23 +110,26 @@ func (r *round) readEndsAgain(ctx context.Context) (moved bool, err error) {
 	return moved, err
 }
 
-// findVersion1 notes the topics in which the fetch has found transactions of version 1, and asks whether
-// the backup may describe them. One that it may not is missing from each listing, as if it were idle.
+// findVersion1 notes the topics in which the fetch has found transactions of version 1, and asks which of their
+// producers the backup may describe. A producer that it may not describe is missing from every listing, and would
+// otherwise be taken for idle in the middle of a commit.
 func (r *round) findVersion1(ctx context.Context) error {
 	producers := map[kafka.ProducerID]bool{}
-	for p := range r.copied {
+	for p := range r.partitionsToFetch {
 		for _, producer := range p.log.Version1Producers() {
 			producers[producer] = true
 			p.topic.hasVersion1 = true
 		}
 	}
 	if len(producers) > 0 && len(r.committing) > 0 {
-		r.visible = r.logs.Visible(ctx, slices.Sorted(maps.Keys(producers)), readingsLimit)
+		r.visible = r.logs.Visible(ctx, slices.Sorted(maps.Keys(producers)), readingsTimeout)
 	}
 	return nil
 }
 
-// adjustReadings sets the effort of the next rounds by the outcome of a cut.
+// adjustReadings sets the number of idle listings that the next rounds wait for, by the outcome of a cut. After
+// undecided transactions it jumps to the maximum, which gives a busy producer more chances to be seen between two
+// commits. After any other cut it falls by one, down to the minimum.
 func (s *session) adjustReadings(undecided state.Undecided) {
 	if len(undecided.Topics) > 0 {
 		s.idleListings = maxIdleListings

@@ -19,26 +19,27 @@ const maxRefetched = 2 * upkeep.RepairBytes
 type repairs struct {
 	wanted, finished chan *upkeep.Repair
 
-	// Owned by the upkeep. outstanding is set from wanted to finished, and logged has the damage that the log has named.
+	// Owned by the upkeep. outstanding is set from sending a repair on wanted until receiving it on finished. logged
+	// has the descriptions of damage that have been logged.
 	outstanding bool
 	logged      map[string]bool
 
 	// Owned by the rounds.
 	current *repair
-	// renewals has the compacted partitions that need a recopy, because a gap in their extents cannot be patched.
-	renewals map[state.PartitionID]bool
+	// needRecopy has the compacted partitions that need a recopy, because a gap in their extents cannot be patched.
+	needRecopy map[state.PartitionID]bool
 }
 
 func newRepairs() repairs {
-	return repairs{wanted: make(chan *upkeep.Repair, 1), finished: make(chan *upkeep.Repair, 1), renewals: map[state.PartitionID]bool{}}
+	return repairs{wanted: make(chan *upkeep.Repair, 1), finished: make(chan *upkeep.Repair, 1), needRecopy: map[state.PartitionID]bool{}}
 }
 
-// repair is gaps that are being fetched again.
+// repair is the state of an upkeep.Repair while its gaps are fetched again.
 type repair struct {
 	*upkeep.Repair
 	fetches []*refetch
 	bytes   int
-	// fetched is set when all fetches have ended. The next round then tests the histories.
+	// fetched is set when all fetches have ended. The next round then checks the histories of their partitions.
 	fetched bool
 }
 
@@ -54,13 +55,14 @@ type refetch struct {
 	ended, postponed bool
 }
 
-// repair continues the current repair between two rounds, for about a time limit. It must follow each round that succeeds.
+// repair continues the current repair between two rounds, for about a time limit. It must be called after each round
+// that succeeds, because it takes that round for the check of the histories.
 func (s *session) repair(ctx context.Context, limit time.Duration) error {
 	if s.repairs.current == nil && len(s.repairs.wanted) == 0 {
 		return nil
 	}
 	partitions := map[state.PartitionID]*partition{}
-	for p := range s.copied {
+	for p := range s.partitionsToFetch {
 		partitions[p.id] = p
 	}
 	if s.repairs.current == nil {
@@ -71,7 +73,7 @@ func (s *session) repair(ctx context.Context, limit time.Duration) error {
 		return s.refetch(ctx, r, partitions, limit)
 	}
 	for _, f := range r.fetches {
-		s.judge(r, f, partitions[f.gap.PartitionID])
+		s.resolveRefetch(r, f, partitions[f.gap.PartitionID])
 	}
 	s.repairs.current = nil
 	s.repairs.finished <- r.Repair
@@ -99,13 +101,14 @@ func newRepair(wanted *upkeep.Repair, partitions map[state.PartitionID]*partitio
 
 func (s *session) refetch(ctx context.Context, r *repair, partitions map[state.PartitionID]*partition, limit time.Duration) error {
 	open, ranges := r.nextRanges(partitions)
-	failures, err := s.logs.Fetch(ctx, ranges, limit, func(i int, piece source.Piece) (bool, error) { return r.take(open[i], piece), nil })
+	failures, err := s.logs.Fetch(ctx, ranges, limit, func(i int, piece source.Piece) (bool, error) { return r.appendPiece(open[i], piece), nil })
 	if err != nil {
 		return err
 	}
 	for i, failure := range failures {
 		f := open[i]
-		// A backlog that has not advanced is a leader that does not respond.
+		// ErrBacklog only says that the time ran out, so the fetch continues after the next round. But if it has not
+		// advanced at all, the leader does not respond, and the gap is postponed.
 		if failure != nil && (!errors.Is(failure, source.ErrBacklog) || f.got.To == ranges[i].From) {
 			f.postpone()
 		}
@@ -118,7 +121,7 @@ func (s *session) refetch(ctx context.Context, r *repair, partitions map[state.P
 	r.fetched = true
 	for _, f := range r.fetches {
 		if p := partitions[f.gap.PartitionID]; p != nil {
-			p.distrust()
+			p.requireHistoryCheck()
 		}
 	}
 	return nil
@@ -130,12 +133,12 @@ func (r *repair) nextRanges(partitions map[state.PartitionID]*partition) (open [
 	for _, f := range r.fetches {
 		switch p := partitions[f.gap.PartitionID]; {
 		case f.ended || taken[p]:
-		case p == nil || p.checked == kafka.NoLeaderEpoch:
+		case p == nil || p.checkedEpoch == kafka.NoLeaderEpoch:
 			f.postpone()
 		default:
 			taken[p] = true
 			open = append(open, f)
-			ranges = append(ranges, source.Range{Partition: p.id, LeaderEpoch: p.checked, From: f.got.To, Until: f.until, Compacted: p.topic.isCompacted()})
+			ranges = append(ranges, source.Range{Partition: p.id, LeaderEpoch: p.checkedEpoch, From: f.got.To, Until: f.until, Compacted: p.topic.isCompacted()})
 		}
 	}
 	return open, ranges
@@ -146,8 +149,8 @@ func (f *refetch) postpone() {
 	f.postponed = true
 }
 
-// take adds the next batches of a gap, and reports whether it wants more.
-func (r *repair) take(f *refetch, piece source.Piece) (more bool) {
+// appendPiece adds the next batches of a gap, and reports whether it wants more.
+func (r *repair) appendPiece(f *refetch, piece source.Piece) (more bool) {
 	switch {
 	case r.bytes >= maxRefetched:
 		f.postpone()
@@ -163,17 +166,19 @@ func (r *repair) take(f *refetch, piece source.Piece) (more bool) {
 	return !f.ended
 }
 
-// judge decides what becomes of a fetch. The partition is nil if it is not read any more.
-func (s *session) judge(r *repair, f *refetch, p *partition) {
-	confirmed := p != nil && p.checked != kafka.NoLeaderEpoch
+// resolveRefetch decides what becomes of a finished fetch. The original batches become a patch. The gap is postponed
+// if the history could not be checked, or the cluster may serve more later. Otherwise the gap cannot be patched, and a
+// compacted partition that still uses it gets a recopy. p is nil if the partition is not fetched any more.
+func (s *session) resolveRefetch(r *repair, f *refetch, p *partition) {
+	historyChecked := p != nil && p.checkedEpoch != kafka.NoLeaderEpoch
 	switch {
-	case f.isOriginal(confirmed && p.InUse(f.got) == f.got):
+	case f.isOriginal(historyChecked && p.InUse(f.got) == f.got):
 		r.Copied = append(r.Copied, journal.Run{Partition: f.got.PartitionID, Copy: f.got.Copy, From: f.got.From, To: f.got.To, Batches: f.batches})
 	case p == nil:
-	case !confirmed || (f.postponed && !f.sparse):
+	case !historyChecked || (f.postponed && !f.sparse):
 		r.Postponed = append(r.Postponed, f.gap.Piece)
 	case p.topic.isCompacted() && p.Progress.Recopy == nil && !p.InUse(f.gap.Piece).Empty():
-		s.repairs.renewals[p.id] = true
+		s.repairs.needRecopy[p.id] = true
 	}
 }
 

@@ -22,8 +22,9 @@ func secretsOf(role state.Role) string {
 	return ""
 }
 
-// learnRole looks at batches before they are stored (invariant 7). Connect's configuration topic has one
-// partition. It is looked at even if it is not compacted, because that may just have changed.
+// learnRole looks for a topic's role in its batches before they are stored (invariant 7). It searches compacted
+// topics, and also any topic with one partition: Connect's configuration topic has one, and the cleanup.policy that
+// the backup knows may be out of date.
 func (r *round) learnRole(t *topic, batches []byte) {
 	if secretsOf(t.Role) != "" || (!t.isCompacted() && t.Partitions > 1) {
 		return
@@ -31,9 +32,9 @@ func (r *round) learnRole(t *topic, batches []byte) {
 	search := roleSearch{guess: t.isCompacted() && t.Role == "", thorough: t.isCompacted() && t.Partitions == 1}
 	if role := search.in(batches); role != "" {
 		t.Role = role
-		r.newRole = true
+		r.learnedRole = true
 		r.classify(t)
-		r.repeat("topic %s has the role %s", t.Name, role)
+		r.requestRetry("topic %s has the role %s", t.Name, role)
 	}
 }
 

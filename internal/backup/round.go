@@ -15,44 +15,49 @@ import (
 )
 
 const (
-	// patience is how long a step waits for a partition that has no leader or a large backlog.
-	patience = 30 * time.Second
-	// repetitions limits the attempts of a round after the first.
-	repetitions = 3
-	// The settings are read again after settingsShare times the time that they took, and at the latest
-	// after maxSettingsAge. A small cluster that returns them in 10 ms is asked again after a second, and
-	// one that takes 2 s after a minute.
-	settingsShare  = 100
-	maxSettingsAge = time.Minute
+	// stepTimeout is how long a step waits for a partition that has no leader or a large backlog.
+	stepTimeout = 30 * time.Second
+	// maxRetries limits the attempts of a round after the first.
+	maxRetries = 3
+	// The settings are read again after settingsIntervalFactor times the time that they took, and at the latest after
+	// maxSettingsAge. A small cluster that returns them in 10 ms is asked again after a second, and one that takes 2 s
+	// after a minute.
+	settingsIntervalFactor = 100
+	maxSettingsAge         = time.Minute
 )
 
-// round is one attempt at a cut.
+// round is the state of one attempt of a round. Each attempt gets a new one, and the last attempt is published.
 type round struct {
 	*session
-	remarks
+	diagnostics
 	readings
 	began time.Time
-	// again says why the order of the steps does not hold, and blocked why a topic cannot be read yet.
-	again, blocked error
-	// newRole is set if the end of a topic may have been read in the wrong step.
-	newRole bool
-	// gone has the names of the topics whose deletion this attempt has noticed.
-	gone map[string]bool
-	// committed is nil if __consumer_offsets is followed.
-	committed *requested
-	shared    requested
+	// retryReason is set if the cluster has changed so that the order of invariant 3 may not hold. Another attempt can
+	// then be a cut. blockedBy is set if a topic or partition cannot be read, for example because it has no leader.
+	// The round then makes no further attempt.
+	retryReason, blockedBy error
+	// learnedRole is set if the attempt has recognized the role of a topic. The role decides in which step the topic's
+	// end is read, so that end may have been read in the wrong step.
+	learnedRole bool
+	// removedTopics has the names of the topics whose deletion this attempt has noticed.
+	removedTopics map[string]bool
+	// committed has the groups' offsets from OffsetFetch. It is nil if __consumer_offsets is followed.
+	committed    *requestedPositions
+	shareOffsets requestedPositions
 }
 
+// round makes attempts until one is a cut, one is blocked, or maxRetries is used up. It publishes the last attempt in
+// each of these cases, so that one unavailable partition does not leave the others unprotected.
 func (s *session) round(ctx context.Context, tiers *tiering) (Result, error) {
 	var r *round
-	for range 1 + repetitions {
-		r = &round{session: s, began: s.now(), gone: map[string]bool{}}
+	for range 1 + maxRetries {
+		r = &round{session: s, began: s.now(), removedTopics: map[string]bool{}}
 		if err := r.run(ctx); err != nil {
 			return Result{}, err
 		}
 		s.lastEnded = s.now()
-		r.sumUp()
-		if r.again == nil || r.blocked != nil {
+		r.evaluateAttempt()
+		if r.retryReason == nil || r.blockedBy != nil {
 			break
 		}
 	}
@@ -65,12 +70,21 @@ func (s *session) round(ctx context.Context, tiers *tiering) (Result, error) {
 	return result, err
 }
 
-// run takes the steps in the order of invariant 3.
+// run takes the steps of one attempt, in the order of invariant 3.
+//
+// A client cannot read all partitions at one instant, so the attempt reads what depends on other data before it reads
+// that data. A Streams application purges input only after it has committed a position past it, so log starts are read
+// before positions. A program commits a position only after it has written its output, so positions are read before
+// the ends of ordinary topics. A schema is registered before a record uses it, so the ends of schema topics are read
+// last.
+//
+// A step returns an error only if the whole round fails. The failure of one partition is recorded in its err, and the
+// later steps skip that partition.
 func (r *round) run(ctx context.Context) error {
 	r.Progress("reading the state of the cluster")
 	steps := []func(context.Context) error{
 		r.prepare,
-		r.readStarts, r.readRequested,
+		r.readStarts, r.readRequestedPositions,
 		r.awaitMarkers,
 		r.list, r.readFirstEnds, r.readLaterEnds,
 		r.readPositionEnds,
@@ -97,11 +111,13 @@ func (r *round) prepare(ctx context.Context) error {
 	}
 	r.readSettings(ctx)
 	r.chooseFollowing()
-	r.again = nil
-	r.blocked = nil
-	clear(r.gone)
-	for p := range r.copied {
-		p.reading = reading{start: p.Start, epoch: kafka.NoLeaderEpoch, err: p.topic.hidden}
+	// No offset has been read yet, so the changes found so far need no other attempt. A new topic whose configuration
+	// could not be read is tried again by the next listing.
+	r.retryReason = nil
+	r.blockedBy = nil
+	clear(r.removedTopics)
+	for p := range r.partitionsToFetch {
+		p.attemptState = attemptState{start: p.Start, epoch: kafka.NoLeaderEpoch, err: p.topic.metadataErr}
 	}
 	return nil
 }
@@ -112,20 +128,20 @@ func (r *round) readSettings(ctx context.Context) {
 	if began.Before(r.settingsDue) {
 		return
 	}
-	transient := r.describe(ctx)
+	transient := r.refreshTopicConfigs(ctx)
 	r.settings = r.admin.settings(ctx, r.settings, r.listing.Topics)
-	r.joined = false
+	r.hasNewTopics = false
 	r.settingsDue = r.now()
 	if r.Scope.Include != nil && !transient && !r.settings.transient {
-		r.settingsDue = r.settingsDue.Add(min(settingsShare*r.settingsDue.Sub(began), maxSettingsAge))
+		r.settingsDue = r.settingsDue.Add(min(settingsIntervalFactor*r.settingsDue.Sub(began), maxSettingsAge))
 	}
 }
 
 // readSettingsOfNewTopics keeps a topic from being in a point without its ACLs.
 func (r *round) readSettingsOfNewTopics(ctx context.Context) error {
-	if r.joined {
+	if r.hasNewTopics {
 		r.settings = r.admin.settings(ctx, r.settings, r.listing.Topics)
-		r.joined = r.settings.transient
+		r.hasNewTopics = r.settings.transient
 	}
 	return nil
 }
@@ -134,16 +150,18 @@ func (r *round) readStarts(ctx context.Context) error {
 	return r.readOffsets(ctx, kafka.TimestampEarliest, func(*partition) bool { return true }, func(p *partition, o kafka.Offset) { p.start = o })
 }
 
-func (r *round) readRequested(ctx context.Context) error {
-	if r.offsets == nil {
+func (r *round) readRequestedPositions(ctx context.Context) error {
+	if r.offsetsTopic == nil {
 		r.committed = new(r.admin.committedOffsets(ctx))
 	}
-	r.shared = r.admin.shareOffsets(ctx)
+	r.shareOffsets = r.admin.shareOffsets(ctx)
 	return nil
 }
 
+// awaitMarkers waits for the markers of the transactions that have already committed. A commit is acknowledged before
+// its markers are written, so without the wait an acknowledged transaction could look open and be left out.
 func (r *round) awaitMarkers(ctx context.Context) error {
-	err := r.logs.AwaitMarkers(ctx, patience)
+	err := r.logs.AwaitMarkers(ctx, stepTimeout)
 	if errors.Is(err, client.ErrUnsupportedVersion) {
 		r.warn("The cluster cannot list transactions, so one that has just committed can count as open.")
 	} else {
@@ -160,8 +178,10 @@ func (r *round) readPositionEnds(ctx context.Context) error {
 	return r.readEnds(ctx, func(p *partition) bool { return p.topic.holdsPositions() })
 }
 
+// readRecordEnds reads the ends of the topics that hold neither positions nor schemas. A partition with positions that
+// the second listing has added has missed its step. Its end would be too new, so it fails the attempt.
 func (r *round) readRecordEnds(ctx context.Context) error {
-	for p := range r.copied {
+	for p := range r.partitionsToFetch {
 		if p.topic.holdsPositions() && !p.hasEnd && p.err == nil {
 			p.fail(fmt.Errorf("%w: it is new", source.ErrChanged))
 		}
@@ -193,13 +213,13 @@ func (r *round) readEnds(ctx context.Context, chosen func(*partition) bool) erro
 func (r *round) readOffsets(ctx context.Context, which kafka.TimestampMs, chosen func(*partition) bool, set func(*partition, kafka.Offset)) error {
 	var partitions []*partition
 	var queries []source.Query
-	for p := range r.copied {
+	for p := range r.partitionsToFetch {
 		if p.err == nil && chosen(p) {
 			partitions = append(partitions, p)
 			queries = append(queries, source.Query{Partition: p.id, Time: which})
 		}
 	}
-	offsets, err := r.logs.Offsets(ctx, queries, patience)
+	offsets, err := r.logs.Offsets(ctx, queries, stepTimeout)
 	if err != nil {
 		return err
 	}
@@ -217,37 +237,44 @@ func (r *round) readOffsets(ctx context.Context, which kafka.TimestampMs, chosen
 	return nil
 }
 
-// sumUp decides from the partitions whether the attempt is a cut, and whether another can be one.
-func (r *round) sumUp() {
+// evaluateAttempt decides from the partitions whether the attempt is a cut, and whether another attempt can be one.
+//
+// A partition that the backup has no permission to read does not prevent a cut, because waiting would not help. If it
+// belongs to __consumer_offsets, the next attempt uses OffsetFetch. A sparse partition needs another attempt, because
+// the records that replace the compacted ones may be above the end that this attempt has read (invariant 6).
+func (r *round) evaluateAttempt() {
 	r.backlog = false
 	var refusal error
-	for p := range r.copied {
-		r.backlog = r.backlog || (p.moved && errors.Is(p.err, source.ErrBacklog))
+	for p := range r.partitionsToFetch {
+		r.backlog = r.backlog || (p.gotBatches && errors.Is(p.err, source.ErrBacklog))
 		switch {
-		case p.isDenied() && p.topic == r.offsets:
+		case p.isDenied() && p.topic == r.offsetsTopic:
 			refusal = p.err
 		case p.isDenied():
 		case errors.Is(p.err, source.ErrChanged):
-			r.repeat("partition %s: %w", p, p.err)
+			r.requestRetry("partition %s: %w", p, p.err)
 		case p.err != nil:
-			r.blocked = cmp.Or(r.blocked, fmt.Errorf("partition %s: %w", p, p.err))
+			r.blockedBy = cmp.Or(r.blockedBy, fmt.Errorf("partition %s: %w", p, p.err))
 		case p.sparse:
-			r.repeat("partition %s was compacted during the round", p)
+			r.requestRetry("partition %s was compacted during the round", p)
 		}
 	}
 	if refusal != nil {
 		r.stopFollowing(refusal)
 	}
-	if !r.isWhole() {
+	if !r.isCut() {
+		// The leaders or topics may have changed, so the next attempt begins with a new listing.
 		r.listing.Topics = nil
 	}
 }
 
-func (r *round) repeat(format string, args ...any) {
-	if r.again == nil {
-		r.again = fmt.Errorf(format, args...)
+// requestRetry records that the attempt is no cut, and asks for another one. The attempt still takes its remaining
+// steps. Only the first reason is kept.
+func (r *round) requestRetry(format string, args ...any) {
+	if r.retryReason == nil {
+		r.retryReason = fmt.Errorf(format, args...)
 	}
 }
 
-// isWhole reports whether the attempt has read all partitions that it may read, in the right order.
-func (r *round) isWhole() bool { return r.again == nil && r.blocked == nil }
+// isCut reports whether the attempt has read all partitions that it may read, in the right order.
+func (r *round) isCut() bool { return r.retryReason == nil && r.blockedBy == nil }

@@ -229,7 +229,7 @@ func TestAnOffsetWhoseTombstoneIsGoneIsRemoved(t *testing.T) {
 	s.commit("gone", in, kafka.NoOffset)
 	s.commit("g", in, 3)
 	s.compact(s.topics[kafka.ConsumerOffsetsTopic].logs[0])
-	s.clock = s.clock.Add(2 * defaultTombstones)
+	s.clock = s.clock.Add(2 * defaultDeleteRetention)
 	s.compact(s.topics[kafka.ConsumerOffsetsTopic].logs[0])
 	if positions := s.once("").Point.Positions; len(positions) != 1 {
 		t.Errorf("the positions are %v", positions)
@@ -442,7 +442,7 @@ func TestASecondInstanceStandsByAndTakesOver(t *testing.T) {
 		}
 		stopFirst()
 		s.fill(l, 1)
-		pass(2 * takeoverSilence)
+		pass(2 * takeoverTimeout)
 		s.fill(l, 1)
 		stopSecond()
 		if status := second.Status(); status.Standby || status.Failures > 1 {

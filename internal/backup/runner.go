@@ -19,10 +19,10 @@ import (
 const (
 	// maxBackoff limits the pause after failures of the store, unless the interval is longer.
 	maxBackoff = 30 * time.Second
-	// takeoverSilence is the least time without a new entry after which an instance stops standing by.
-	takeoverSilence = time.Minute
-	// lastRoundLimit is the time for a last round when Run is stopped.
-	lastRoundLimit = 5 * time.Second
+	// takeoverTimeout is the least time without a new entry after which an instance stops standing by.
+	takeoverTimeout = time.Minute
+	// lastRoundTimeout is the time for a last round when Run is stopped.
+	lastRoundTimeout = 5 * time.Second
 )
 
 // Runner backs up one cluster.
@@ -32,8 +32,8 @@ type Runner struct {
 	tiering *tiering
 	// session is nil before the first round, and after a failure of the store.
 	session *session
-	// confirmed is set once the journal is known to be this cluster's.
-	confirmed bool
+	// identityConfirmed is set once the journal is known to be this cluster's.
+	identityConfirmed bool
 
 	mu     sync.Mutex
 	status Status // guarded by mu
@@ -65,11 +65,11 @@ func New(o Options) *Runner {
 	return r
 }
 
-// Once runs rounds until nothing is behind that can be read, and then the upkeep. It fails with
+// Once runs rounds until no backlog or recopy advances any more, and then the upkeep. It fails with
 // journal.ErrRival if another instance writes the journal. After an error it may be called again.
 func (r *Runner) Once(ctx context.Context) (Result, error) {
 	if r.session != nil {
-		r.session.distrust()
+		r.session.invalidateCaches()
 	}
 	var sum Result
 	var notes []string
@@ -85,7 +85,7 @@ func (r *Runner) Once(ctx context.Context) (Result, error) {
 		result.Lost += sum.Lost
 		result.Dropped = slices.Concat(sum.Dropped, result.Dropped)
 		sum = result
-		advanced, err := r.recopy(ctx, patience)
+		advanced, err := r.recopy(ctx, stepTimeout)
 		if err != nil {
 			return Result{}, err
 		}
@@ -93,7 +93,7 @@ func (r *Runner) Once(ctx context.Context) (Result, error) {
 	}
 	notes = slices.DeleteFunc(notes, func(note string) bool { return slices.Contains(sum.Dropped, note) })
 	sum.Warnings = slices.Concat(sum.Warnings, notes)
-	if err := r.keepUp(ctx, r.session); err != nil {
+	if err := r.runUpkeep(ctx, r.session); err != nil {
 		sum.Warnings = append(sum.Warnings, "Old objects were not merged or deleted: "+err.Error())
 	}
 	return sum, ctx.Err()
@@ -101,7 +101,7 @@ func (r *Runner) Once(ctx context.Context) (Result, error) {
 
 // Run runs a round at each interval, and passes its outcome to each. It stands by while another
 // instance writes the journal. It returns nil when ctx ends, after a last round if that is quick.
-// It returns an error only if the store is not this cluster's, and no round has succeeded.
+// It returns an error only if the store or its prefix is the wrong one, and no round has succeeded.
 func (r *Runner) Run(ctx context.Context, each func(Result, error)) error {
 	backoff := r.Interval
 	for succeeded := false; ctx.Err() == nil; {
@@ -118,7 +118,7 @@ func (r *Runner) Run(ctx context.Context, each func(Result, error)) error {
 		case ctx.Err() != nil:
 		case errors.Is(err, journal.ErrRival):
 			r.standBy(ctx, err)
-		case !succeeded && (errors.Is(err, ErrOtherCluster) || errors.Is(err, ErrWiderScope) || errors.Is(err, inspect.ErrWrongStore)):
+		case !succeeded && isPermanent(err):
 			return err
 		default:
 			each(Result{}, err)
@@ -131,6 +131,11 @@ func (r *Runner) Run(ctx context.Context, each func(Result, error)) error {
 	}
 	r.finish(ctx, each)
 	return nil
+}
+
+// isPermanent reports whether an error shows that the store or its prefix is the wrong one for this backup.
+func isPermanent(err error) bool {
+	return errors.Is(err, ErrOtherCluster) || errors.Is(err, ErrWiderScope) || errors.Is(err, inspect.ErrWrongStore)
 }
 
 // pause waits for the next round, and gives half of the time to the copies of compacted logs,
@@ -157,7 +162,7 @@ func (r *Runner) finish(ctx context.Context, each func(Result, error)) {
 		return
 	}
 	r.session.stopUpkeep()
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastRoundLimit)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastRoundTimeout)
 	defer cancel()
 	if result, err := r.round(ctx); err == nil {
 		each(result, nil)
@@ -169,7 +174,7 @@ func (r *Runner) standBy(ctx context.Context, cause error) {
 	r.Log.Error("another instance writes this backup; standing by until it stops", "error", cause)
 	r.update(func(s *Status) { s.Standby = true })
 	var newest int64
-	for changed := time.Now(); time.Since(changed) < max(takeoverSilence, 3*r.Interval); {
+	for changed := time.Now(); time.Since(changed) < max(takeoverTimeout, 3*r.Interval); {
 		if !retry.Sleep(ctx, r.Interval) {
 			return
 		}
@@ -188,7 +193,7 @@ func (r *Runner) round(ctx context.Context) (Result, error) {
 	began := r.now()
 	result, err := r.openAndRun(ctx)
 	if err != nil && r.session != nil {
-		r.session.distrust()
+		r.session.invalidateCaches()
 	}
 	r.closeIfBroken()
 	if err == nil || !errors.Is(ctx.Err(), context.Canceled) {
@@ -230,10 +235,10 @@ func (r *Runner) startUpkeep(ctx context.Context) {
 		return
 	}
 	ctx, s.cancelUpkeep = context.WithCancel(ctx)
-	s.upkeeping.Go(func() {
+	s.upkeepGoroutine.Go(func() {
 		for pause := r.Interval; retry.Sleep(ctx, pause); {
 			pause = r.Interval
-			if err := r.keepUp(ctx, s); err != nil && ctx.Err() == nil {
+			if err := r.runUpkeep(ctx, s); err != nil && ctx.Err() == nil {
 				r.Log.Warn("cannot merge or delete old objects", "error", err)
 				pause = max(r.Interval, maxBackoff)
 			}
@@ -245,7 +250,7 @@ func (r *Runner) startUpkeep(ctx context.Context) {
 	})
 }
 
-func (r *Runner) keepUp(ctx context.Context, s *session) error {
+func (r *Runner) runUpkeep(ctx context.Context, s *session) error {
 	err := s.upkeep.Step(ctx, r.now())
 	stats := s.writer.Stats()
 	if ctx.Err() == nil {

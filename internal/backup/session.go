@@ -35,8 +35,8 @@ type describer interface {
 	topicConfigs(ctx context.Context, names []string) (map[string]inspect.Config, map[string]error)
 	unusedOffsets(ctx context.Context, topics []string) (map[string]string, map[string]error)
 	settings(ctx context.Context, old settings, listed map[string]inspect.Topic) settings
-	committedOffsets(context.Context) requested
-	shareOffsets(context.Context) requested
+	committedOffsets(context.Context) requestedPositions
+	shareOffsets(context.Context) requestedPositions
 }
 
 // environment is what the rounds use. A model test replaces the cluster and the clock, and lowers the sizes.
@@ -57,16 +57,17 @@ type session struct {
 	writer *journal.Writer
 	// last is the journal's newest point, or an empty one.
 	last state.Point
-	// broken is set if the session and the journal may disagree.
+	// broken is set if the session and the journal may disagree, as after a failed write. The Runner then drops the
+	// session.
 	broken bool
-	// opening has the warnings of the start.
-	opening remarks
+	// openDiagnostics has the warnings from opening the journal. Each round repeats them.
+	openDiagnostics diagnostics
 
-	upkeep       *upkeep.Upkeep
-	cancelUpkeep context.CancelFunc
-	upkeeping    sync.WaitGroup
-	checker      *upkeep.Checker
-	repairs      repairs
+	upkeep          *upkeep.Upkeep
+	cancelUpkeep    context.CancelFunc
+	upkeepGoroutine sync.WaitGroup
+	checker         *upkeep.Checker
+	repairs         repairs
 
 	cluster state.Cluster
 	// topics has no internal topic. Its order makes the rounds deterministic.
@@ -76,17 +77,19 @@ type session struct {
 	settings settings
 	// settingsDue is when the settings and the configurations of all topics are read again.
 	settingsDue time.Time
-	// joined is set if a topic is newer than the settings.
-	joined bool
+	// hasNewTopics is set if a topic has joined the backup since the settings were read.
+	hasNewTopics bool
 	// listing is the last one. Its Topics is nil if the next round must begin with a new one.
 	listing source.Listing
 	following
-	// idleListings is the goal of the later readings of the ends, or zero before the first cut.
+	// idleListings is in how many listings readLaterEnds wants each producer to be idle. It is zero before the first
+	// cut.
 	idleListings int
 
 	// opened is when the session began, lastBegan when its last round did, and lastEnded when the last attempt ended.
 	opened, lastBegan, lastEnded time.Time
-	// backlog is set if the last round had no time for all records of a partition that advances.
+	// backlog is set if the last attempt fetched batches of a partition, but ran out of time before its end. The next
+	// round then begins without a pause.
 	backlog bool
 	// notes and counts are the events since the last point, and since the last result.
 	notes  []string
@@ -121,8 +124,8 @@ func (s *session) resume() {
 	for id, saved := range last.Topics {
 		t := resumeTopic(id, saved, last)
 		if saved.Kind == state.Followed {
-			s.offsets = t
-			s.keepOffsets()
+			s.offsetsTopic = t
+			s.saveOffsetsTopic()
 			continue
 		}
 		s.classify(t)
@@ -131,24 +134,25 @@ func (s *session) resume() {
 	slices.SortFunc(s.topics, func(a, b *topic) int { return cmp.Compare(a.Name, b.Name) })
 }
 
-// distrust makes the next round read all that it would otherwise take as unchanged.
-func (s *session) distrust() {
+// invalidateCaches makes the next round list the topics, read the settings, try __consumer_offsets and check all
+// histories, instead of relying on what earlier rounds have found.
+func (s *session) invalidateCaches() {
 	s.listing.Topics = nil
 	s.settingsDue = time.Time{}
 	s.followDue = time.Time{}
-	for p := range s.copied {
-		p.distrust()
+	for p := range s.partitionsToFetch {
+		p.requireHistoryCheck()
 	}
 }
 
-// copied yields the partitions whose batches are read.
-func (s *session) copied(yield func(*partition) bool) {
+// partitionsToFetch yields the partitions whose batches are read.
+func (s *session) partitionsToFetch(yield func(*partition) bool) {
 	topics := s.topics
-	if s.offsets != nil {
-		topics = append([]*topic{s.offsets}, topics...)
+	if s.offsetsTopic != nil {
+		topics = append([]*topic{s.offsetsTopic}, topics...)
 	}
 	for _, t := range topics {
-		for i := 0; t.isRead() && i < len(t.partitions); i++ {
+		for i := 0; t.isFetched() && i < len(t.partitions); i++ {
 			if !yield(t.partitions[i]) {
 				return
 			}
@@ -186,19 +190,19 @@ func (s *session) note(format string, args ...any) {
 func (s *session) stopUpkeep() {
 	if s.cancelUpkeep != nil {
 		s.cancelUpkeep()
-		s.upkeeping.Wait()
+		s.upkeepGoroutine.Wait()
 		s.cancelUpkeep = nil
 	}
 }
 
-// remarks are what a reading could not read, and what else the user should know of it.
-type remarks struct{ lacks, warnings []string }
+// diagnostics are what could not be read, which makes a point incomplete, and the warnings, which do not.
+type diagnostics struct{ lacks, warnings []string }
 
-// maxRemarks limits a list of lacks, warnings or notes.
-const maxRemarks = 100
+// maxDiagnostics limits a list of lacks, warnings or notes.
+const maxDiagnostics = 100
 
 func appendLimited(list []string, text string) []string {
-	if len(list) >= maxRemarks {
+	if len(list) >= maxDiagnostics {
 		text = "more than can be listed"
 	}
 	if slices.Contains(list, text) {
@@ -207,18 +211,19 @@ func appendLimited(list []string, text string) []string {
 	return append(list, text)
 }
 
-func (r *remarks) warn(format string, args ...any) {
+func (r *diagnostics) warn(format string, args ...any) {
 	r.warnings = appendLimited(r.warnings, fmt.Sprintf(format, args...))
 }
 
-// lack records that something could not be read, once for each resource that err names.
-func (r *remarks) lack(what string, err error) {
+// lack records that something could not be read, once for each resource that err names. It records nothing if err is
+// nil.
+func (r *diagnostics) lack(what string, err error) {
 	for _, err := range adminconn.SplitErrors(err) {
 		r.lacks = appendLimited(r.lacks, fmt.Sprintf("%s: %v", what, err))
 	}
 }
 
-func (r *remarks) addAll(others remarks) {
+func (r *diagnostics) addAll(others diagnostics) {
 	for _, text := range others.lacks {
 		r.lacks = appendLimited(r.lacks, text)
 	}

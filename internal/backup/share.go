@@ -21,8 +21,8 @@ const (
 )
 
 // shareOffsets returns the start offsets of share groups.
-func (a *admin) shareOffsets(ctx context.Context) (r requested) {
-	ctx, cancel := context.WithTimeout(ctx, adminLimit)
+func (a *admin) shareOffsets(ctx context.Context) (r requestedPositions) {
+	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
 	groups, err := a.Admin.ListGroupsMatching(ctx, client.GroupFilter{Types: []string{shareType}})
 	r.lack("the list of groups", err)
@@ -45,7 +45,7 @@ func (a *admin) shareOffsets(ctx context.Context) (r requested) {
 	return r
 }
 
-func (r *requested) addStartOffsets(group string, described []groupadmin.ShareOffset) {
+func (r *requestedPositions) addStartOffsets(group string, described []groupadmin.ShareOffset) {
 	for _, o := range described {
 		switch {
 		case o.Err == nil:

@@ -16,7 +16,7 @@ import (
 type tiering struct {
 	cluster *inspect.Cluster
 	catalog inspect.Catalog
-	remarks
+	diagnostics
 }
 
 // check confirms that the cluster uses a bucket. It reads the catalog before a round does anything
@@ -26,7 +26,7 @@ func (t *tiering) check(ctx context.Context, b *bucket.Bucket) error {
 	if err != nil {
 		return err
 	}
-	t.remarks = remarks{}
+	t.diagnostics = diagnostics{}
 	err = t.cluster.CheckStore(ctx, b, brokers, &t.catalog)
 	if errors.Is(err, inspect.ErrUnconfirmedStore) {
 		t.warn("--storage-config is not checked: %v.", err)
@@ -40,8 +40,8 @@ func (t *tiering) check(ctx context.Context, b *bucket.Bucket) error {
 }
 
 // read brings tiered partitions up to date, and describes those whose metadata is misplaced.
-func (t *tiering) read(ctx context.Context, partitions []*partition, remarks *remarks) (misplaced []string, err error) {
-	remarks.addAll(t.remarks)
+func (t *tiering) read(ctx context.Context, partitions []*partition, diagnostics *diagnostics) (misplaced []string, err error) {
+	diagnostics.addAll(t.diagnostics)
 	ids := make([]kafka.TopicIDPartition, len(partitions))
 	for i, p := range partitions {
 		ids[i] = kafka.TopicIDPartition{ID: kafka.UUID(p.id.Topic), Topic: p.topic.Name, Partition: p.id.Partition}
@@ -58,7 +58,7 @@ func (t *tiering) read(ctx context.Context, partitions []*partition, remarks *re
 			t.describe(p, position.History)
 			p.topic.LeaderEpoch = max(p.topic.LeaderEpoch, position.LeaderEpoch)
 		} else if !position.Deleted() {
-			remarks.lack("the offsets of partition "+p.String(), position.Err)
+			diagnostics.lack("the offsets of partition "+p.String(), position.Err)
 		}
 	}
 	return misplaced, nil

@@ -19,27 +19,29 @@ import (
 	"barnabas/internal/protocol/kafka"
 )
 
-// defaultTombstones stands for delete.retention.ms until a topic is described.
-const defaultTombstones = 24 * time.Hour
+// defaultDeleteRetention stands for delete.retention.ms until a topic is described.
+const defaultDeleteRetention = 24 * time.Hour
 
-// topic is one life of a topic.
+// topic is the topic with one id. A topic that is deleted and created again under the same name is another one.
 type topic struct {
 	id state.ID
 	state.Topic
 	partitions []*partition
-	// hidden says why it is no longer listed, and undescribed why its configuration may be old.
-	hidden, undescribed error
-	described           time.Time
-	// tiered and stopped are remote.storage.enable and remote.log.copy.disable, and tombstones is delete.retention.ms.
-	tiered, stopped bool
-	tombstones      time.Duration
+	// metadataErr is set if the topic may still exist but Metadata refuses it, for example without DESCRIBE. configErr
+	// is set if its configuration could not be read again, and so may be old.
+	metadataErr, configErr error
+	describedAt            time.Time
+	// tiered is remote.storage.enable, uploadsDisabled is remote.log.copy.disable, and deleteRetention is
+	// delete.retention.ms.
+	tiered, uploadsDisabled bool
+	deleteRetention         time.Duration
 	// hasVersion1 is set once the session has seen a transaction of version 1 in it.
 	hasVersion1 bool
 }
 
 func resumeTopic(id state.ID, saved state.Topic, last state.Point) *topic {
-	t := &topic{id: id, Topic: saved, tiered: saved.Kind == state.Tiered, tombstones: defaultTombstones}
-	t.stopped = t.tiered && saved.Reason != ""
+	t := &topic{id: id, Topic: saved, tiered: saved.Kind == state.Tiered, deleteRetention: defaultDeleteRetention}
+	t.uploadsDisabled = t.tiered && saved.Reason != ""
 	t.grow(saved.Partitions)
 	for _, p := range t.partitions {
 		if saved, ok := last.Partitions[p.id]; ok {
@@ -59,7 +61,7 @@ func (t *topic) grow(partitions int32) {
 	t.Partitions = int32(len(t.partitions))
 }
 
-func (t *topic) isRead() bool { return t.Kind == state.Copied || t.Kind == state.Followed }
+func (t *topic) isFetched() bool { return t.Kind == state.Copied || t.Kind == state.Followed }
 
 func (t *topic) holdsPositions() bool {
 	return t.Kind == state.Followed || t.Role == state.ConnectOffsets
@@ -76,8 +78,8 @@ func (t *topic) isCompacted() bool {
 	return t.Kind == state.Followed || strings.Contains(t.config("cleanup.policy"), "compact")
 }
 
-// isUnlimited reports whether only DeleteRecords moves the topic's log starts.
-func (t *topic) isUnlimited() bool {
+// hasUnlimitedRetention reports whether only DeleteRecords moves the topic's log starts.
+func (t *topic) hasUnlimitedRetention() bool {
 	limited := func(key string) bool { return !strings.HasPrefix(cmp.Or(strings.TrimSpace(t.config(key)), "-1"), "-") }
 	return !strings.Contains(t.config("cleanup.policy"), "delete") || (!limited("retention.ms") && !limited("retention.bytes"))
 }
@@ -99,8 +101,8 @@ func (t *topic) configure(config inspect.Config) {
 		t.Inherited[key] = value
 	}
 	t.tiered = config.Tiered()
-	t.stopped = inspect.IsTrue(config.Effective["remote.log.copy.disable"])
-	t.keepTombstones(config)
+	t.uploadsDisabled = inspect.IsTrue(config.Effective["remote.log.copy.disable"])
+	t.setDeleteRetention(config)
 }
 
 // inheritedKeys returns the keys whose values a point has although they come from the brokers.
@@ -115,9 +117,9 @@ func inheritedKeys(config inspect.Config) []string {
 	return keys
 }
 
-func (t *topic) keepTombstones(config inspect.Config) {
+func (t *topic) setDeleteRetention(config inspect.Config) {
 	if ms, err := strconv.ParseInt(config.Effective["delete.retention.ms"], 10, 64); err == nil {
-		t.tombstones = time.Duration(min(ms, math.MaxInt64/int64(time.Millisecond))) * time.Millisecond
+		t.deleteRetention = time.Duration(min(ms, math.MaxInt64/int64(time.Millisecond))) * time.Millisecond
 	}
 }
 
@@ -128,7 +130,7 @@ func (s *session) classify(t *topic) {
 	switch {
 	case s.Scope.Include == nil && t.tiered:
 		kind = state.Tiered
-		if t.stopped {
+		if t.uploadsDisabled {
 			t.Reason = "remote.log.copy.disable=true stops its uploads"
 		}
 	case s.Scope.Include == nil && !t.isCompacted():
@@ -154,8 +156,8 @@ func (s Scope) secretsOption() string {
 	return "include.connect.configs=true"
 }
 
-// has reports whether a topic that is not internal belongs to the restore points.
-func (s Scope) has(name string) bool {
+// includes reports whether a topic that is not internal belongs to the restore points.
+func (s Scope) includes(name string) bool {
 	return s.Include == nil || (s.Include.MatchString(name) && (s.Exclude == nil || !s.Exclude.MatchString(name)))
 }
 
@@ -170,24 +172,26 @@ func (r *round) list(ctx context.Context) error {
 		return err
 	}
 	r.listing = listing
-	r.topics = slices.DeleteFunc(r.topics, r.follow)
+	r.topics = slices.DeleteFunc(r.topics, r.applyListing)
 	known := make(map[string]bool, len(r.topics))
 	for _, t := range r.topics {
 		known[t.Name] = true
 	}
-	var fresh []string
+	var added []string
 	for name := range listing.Topics {
-		if !known[name] && !isInternal(name) && r.Scope.has(name) {
-			fresh = append(fresh, name)
+		if !known[name] && !isInternal(name) && r.Scope.includes(name) {
+			added = append(added, name)
 		}
 	}
-	slices.Sort(fresh)
-	r.admit(ctx, fresh)
+	slices.Sort(added)
+	r.addNewTopics(ctx, added)
 	r.checkFollowing()
 	return nil
 }
 
-// listAll also asks by name for the topics that the listing omits, and checks invariant 1.
+// listAll lists the topics, and checks that the cluster is still the journal's (invariant 1). A listing omits both a
+// deleted topic and one that the backup may no longer describe. To tell them apart, listAll asks by name for each
+// known topic that is missing.
 func (r *round) listAll(ctx context.Context) (source.Listing, error) {
 	listing, err := r.logs.List(ctx)
 	if err != nil {
@@ -222,20 +226,20 @@ func (r *round) listAll(ctx context.Context) (source.Listing, error) {
 	return listing, err
 }
 
-// follow applies the listing to a topic, and reports whether it has left the backup.
-func (r *round) follow(t *topic) (left bool) {
+// applyListing applies the listing to a topic, and reports whether it has left the backup.
+func (r *round) applyListing(t *topic) (left bool) {
 	listed := r.listing.Topics[t.Name]
-	t.hidden = r.listing.Refused[t.Name]
+	t.metadataErr = r.listing.Refused[t.Name]
 	switch {
-	case !r.Scope.has(t.Name) || (t.hidden == nil && state.ID(listed.ID) != t.id):
-		r.gone[t.Name] = true
+	case !r.Scope.includes(t.Name) || (t.metadataErr == nil && state.ID(listed.ID) != t.id):
+		r.removedTopics[t.Name] = true
 		if _, saved := r.last.Topics[t.id]; saved {
 			r.deleted[t.id] = state.Deleted{Name: t.Name, LastPoint: r.last.Number, Noticed: r.now()}
 		}
 		return true
-	case t.hidden != nil:
+	case t.metadataErr != nil:
 		for _, p := range t.partitions {
-			p.fail(t.hidden)
+			p.fail(t.metadataErr)
 		}
 	default:
 		t.grow(listed.Partitions)
@@ -244,34 +248,34 @@ func (r *round) follow(t *topic) (left bool) {
 	return false
 }
 
-// admit adds the topics whose configurations can be read.
-func (r *round) admit(ctx context.Context, names []string) {
+// addNewTopics adds the topics whose configurations can be read, except for those that are being restored.
+func (r *round) addNewTopics(ctx context.Context, names []string) {
 	configs, failures := r.topicConfigs(ctx, names)
 	for _, name := range names {
 		switch err := failures[name]; {
 		case errors.Is(err, client.ErrTopicAuthorization):
 			r.lack("topic "+name+" and its configuration", err)
 		case errors.Is(err, client.ErrUnknownTopic):
-			r.repeat("topic %s: %w", name, err)
+			r.requestRetry("topic %s: %w", name, err)
 		case err != nil:
-			r.blocked = cmp.Or(r.blocked, fmt.Errorf("the configuration of topic %s: %w", name, err))
+			r.blockedBy = cmp.Or(r.blockedBy, fmt.Errorf("the configuration of topic %s: %w", name, err))
 		case inspect.IsTrue(configs[name].Effective[kafka.RestoreInProgressKey]):
 			r.warn("Topic %s is not backed up until its restore has ended.", name)
 		default:
-			r.join(r.listing.Topics[name], configs[name])
+			r.addTopic(r.listing.Topics[name], configs[name])
 		}
 	}
 }
 
-func (r *round) join(listed inspect.Topic, config inspect.Config) {
-	t := &topic{id: state.ID(listed.ID), Topic: state.Topic{Name: listed.Name, Replicas: listed.Replicas}, tombstones: defaultTombstones, described: r.now()}
+func (r *round) addTopic(listed inspect.Topic, config inspect.Config) {
+	t := &topic{id: state.ID(listed.ID), Topic: state.Topic{Name: listed.Name, Replicas: listed.Replicas}, deleteRetention: defaultDeleteRetention, describedAt: r.now()}
 	t.configure(config)
 	r.classify(t)
 	t.grow(listed.Partitions)
 	r.topics = append(r.topics, t)
-	r.joined = true
-	if r.gone[t.Name] {
-		r.repeat("topic %s was created again, and its positions may be those of the old one", t.Name)
+	r.hasNewTopics = true
+	if r.removedTopics[t.Name] {
+		r.requestRetry("topic %s was created again, and its positions may be those of the old one", t.Name)
 	}
 	if _, returned := r.deleted[t.id]; returned {
 		delete(r.deleted, t.id)
@@ -279,29 +283,30 @@ func (r *round) join(listed inspect.Topic, config inspect.Config) {
 	}
 }
 
-// describe reads the configurations of known topics again, and reports whether that failed for a reason that may pass.
-func (r *round) describe(ctx context.Context) (transient bool) {
+// refreshTopicConfigs reads the configurations of the known topics again, and reports whether that failed for a reason
+// that may be temporary.
+func (r *round) refreshTopicConfigs(ctx context.Context) (transient bool) {
 	var names []string
 	for _, t := range r.topics {
-		if t.hidden == nil && t.described.Before(r.began) {
+		if t.metadataErr == nil && t.describedAt.Before(r.began) {
 			names = append(names, t.Name)
 		}
 	}
-	if r.offsets != nil {
-		names = append(names, r.offsets.Name)
+	if r.offsetsTopic != nil {
+		names = append(names, r.offsetsTopic.Name)
 	}
 	configs, failures := r.topicConfigs(ctx, names)
-	if r.offsets != nil {
-		r.offsets.keepTombstones(configs[r.offsets.Name])
+	if r.offsetsTopic != nil {
+		r.offsetsTopic.setDeleteRetention(configs[r.offsetsTopic.Name])
 	}
 	for _, t := range r.topics {
 		if config, ok := configs[t.Name]; ok && !inspect.IsTrue(config.Effective[kafka.RestoreInProgressKey]) {
 			t.configure(config)
-			t.described = r.now()
-			t.undescribed = nil
+			t.describedAt = r.now()
+			t.configErr = nil
 			r.reclassify(t)
 		} else if err := failures[t.Name]; err != nil && !errors.Is(err, client.ErrUnknownTopic) {
-			t.undescribed = err
+			t.configErr = err
 			transient = transient || !errors.Is(err, client.ErrTopicAuthorization)
 		}
 	}
@@ -312,6 +317,6 @@ func (r *round) reclassify(t *topic) {
 	before := t.Kind
 	r.classify(t)
 	if t.Kind != before {
-		r.repeat("topic %s is now %s", t.Name, t.Kind)
+		r.requestRetry("topic %s is now %s", t.Name, t.Kind)
 	}
 }

@@ -13,14 +13,14 @@ import (
 func (r *round) readUncopied(ctx context.Context, tiers *tiering) (misplaced []string, err error) {
 	var unprotected, tiered []*partition
 	for _, t := range r.topics {
-		if t.hidden == nil && t.Kind == state.Unprotected {
+		if t.metadataErr == nil && t.Kind == state.Unprotected {
 			unprotected = append(unprotected, t.partitions...)
-		} else if t.hidden == nil && t.Kind == state.Tiered {
+		} else if t.metadataErr == nil && t.Kind == state.Tiered {
 			tiered = append(tiered, t.partitions...)
 		}
 	}
 	if tiers != nil {
-		misplaced, err = tiers.read(ctx, tiered, &r.remarks)
+		misplaced, err = tiers.read(ctx, tiered, &r.diagnostics)
 	}
 	if err == nil {
 		err = r.countUnprotected(ctx, unprotected)
@@ -31,8 +31,8 @@ func (r *round) readUncopied(ctx context.Context, tiers *tiering) (misplaced []s
 	return misplaced, err
 }
 
-// askOnce asks for an offset of each partition. It does not wait, because no protected record depends on it.
-func (r *round) askOnce(ctx context.Context, partitions []*partition, which func(*partition) kafka.TimestampMs) ([]source.Offset, error) {
+// listOffsetsOnce asks for an offset of each partition. It does not wait, because no protected record depends on it.
+func (r *round) listOffsetsOnce(ctx context.Context, partitions []*partition, which func(*partition) kafka.TimestampMs) ([]source.Offset, error) {
 	queries := make([]source.Query, len(partitions))
 	for i, p := range partitions {
 		queries[i] = source.Query{Partition: p.id, Time: which(p)}
@@ -41,11 +41,11 @@ func (r *round) askOnce(ctx context.Context, partitions []*partition, which func
 }
 
 func (r *round) countUnprotected(ctx context.Context, partitions []*partition) error {
-	starts, err := r.askOnce(ctx, partitions, func(*partition) kafka.TimestampMs { return kafka.TimestampEarliest })
+	starts, err := r.listOffsetsOnce(ctx, partitions, func(*partition) kafka.TimestampMs { return kafka.TimestampEarliest })
 	if err != nil {
 		return err
 	}
-	ends, err := r.askOnce(ctx, partitions, func(*partition) kafka.TimestampMs { return kafka.TimestampLatest })
+	ends, err := r.listOffsetsOnce(ctx, partitions, func(*partition) kafka.TimestampMs { return kafka.TimestampLatest })
 	if err != nil {
 		return err
 	}
@@ -60,17 +60,18 @@ func (r *round) countUnprotected(ctx context.Context, partitions []*partition) e
 	return nil
 }
 
-// dateUncopied takes the first record that is newer than all protected ones for the oldest unprotected one.
+// dateUncopied finds the time of the oldest unprotected record of each partition without fetching it. It uses the
+// first record whose timestamp is above those of all protected records.
 func (r *round) dateUncopied(ctx context.Context, partitions []*partition) error {
 	var undated []*partition
 	for _, p := range partitions {
 		if p.Missing() == 0 {
 			p.Oldest = time.Time{}
-		} else if p.dated != max(p.Start, p.End) {
+		} else if p.datedOffset != max(p.Start, p.End) {
 			undated = append(undated, p)
 		}
 	}
-	found, err := r.askOnce(ctx, undated, func(p *partition) kafka.TimestampMs { return p.Progress.Newest + 1 })
+	found, err := r.listOffsetsOnce(ctx, undated, func(p *partition) kafka.TimestampMs { return p.Progress.Newest + 1 })
 	if err != nil {
 		return err
 	}
@@ -78,7 +79,7 @@ func (r *round) dateUncopied(ctx context.Context, partitions []*partition) error
 		timestamp := p.Progress.Newest
 		if found[i].Err == nil && found[i].Offset >= 0 {
 			timestamp = found[i].Timestamp
-			p.dated = max(p.Start, p.End)
+			p.datedOffset = max(p.Start, p.End)
 		}
 		if timestamp > 0 {
 			p.Oldest = time.UnixMilli(timestamp).UTC()

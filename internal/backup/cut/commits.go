@@ -15,7 +15,7 @@ func (c *commits) add(commit state.Commit) {
 	if *c == nil {
 		*c = commits{}
 	}
-	if !c.supersede(commit) {
+	if !c.hasLater(commit) {
 		(*c)[commit.CommitKey] = commit
 	}
 }
@@ -26,8 +26,8 @@ func (c *commits) addAll(others commits) {
 	}
 }
 
-// supersede reports whether c has a later commit of the same key (invariant 4).
-func (c *commits) supersede(commit state.Commit) bool {
+// hasLater reports whether c has a later commit of the same key (invariant 4).
+func (c *commits) hasLater(commit state.Commit) bool {
 	known, ok := (*c)[commit.CommitKey]
 	return ok && known.At > commit.At
 }

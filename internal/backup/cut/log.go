@@ -19,13 +19,14 @@ type Log struct {
 	FirstEnd, End kafka.Offset
 	// LaterEnds are those of the readings between the two. They are empty if the partition took no part in them.
 	LaterEnds []kafka.Offset
-	// Since is a time before the batches that follow were acknowledged, or zero.
+	// Since is a time before which the next batches for Follow had not been acknowledged, or zero.
 	Since time.Time
-	// Positions is set if the partition's records are positions. Offsets is set too in __consumer_offsets.
-	Positions, Offsets bool
-	// Schemas is set in a registry's topic. Its transactions count from their markers on, because
-	// a record with a new schema's id can follow at once.
-	Schemas bool
+	// HoldsPositions is set if the partition's records are positions, as in Connect's offset topics. In
+	// __consumer_offsets, whose records Follow decodes, IsOffsetsTopic is set too.
+	HoldsPositions, IsOffsetsTopic bool
+	// HoldsSchemas is set in a registry's topic. A transaction there is in every cut that has its marker (invariant
+	// 5), because a record with the new schema's id can be written right after the commit.
+	HoldsSchemas bool
 
 	// parts has the parts of each producer, in order. Only the last can be open.
 	parts map[kafka.ProducerID][]*part
@@ -33,7 +34,7 @@ type Log struct {
 	commits commits
 }
 
-// part is the part of a transaction in one partition. Its Commits are in commits.
+// part is the part of a transaction in one partition. Its commits are kept in the map, and Transaction.Commits is nil.
 type part struct {
 	state.Transaction
 	commits commits
@@ -94,7 +95,8 @@ func (l *Log) Empty() bool { return len(l.parts) == 0 }
 // FirstCommitted returns the first offset of the committed transactions that are in no cut yet.
 func (l *Log) FirstCommitted() (first kafka.Offset, found bool) {
 	for p := range l.all {
-		if p.Committed && !p.Included && (!found || p.First < first) {
+		leftOut := p.Committed && !p.Included
+		if leftOut && (!found || p.First < first) {
 			first = p.First
 			found = true
 		}
@@ -102,7 +104,7 @@ func (l *Log) FirstCommitted() (first kafka.Offset, found bool) {
 	return first, found
 }
 
-// Forget drops the transactions that have no record from an offset on.
+// Forget drops the parts whose records are all below a log start.
 func (l *Log) Forget(start kafka.Offset) {
 	l.drop(func(p *part) bool { return p.Last < start })
 }
@@ -136,8 +138,8 @@ func (l *Log) Follow(batches []byte) (aborted []Aborted, err error) {
 		case h.Count == 0: // Compaction has left only its header.
 		case h.Attributes.IsControl():
 			records.Reset(batch)
-			aborted, err = l.end(h, &records, aborted)
-		case l.Offsets:
+			aborted, err = l.applyMarker(h, &records, aborted)
+		case l.IsOffsetsTopic:
 			records.Reset(batch)
 			err = l.commitsOf(h).read(&records)
 		case h.Attributes.IsTransactional():
@@ -169,7 +171,7 @@ func (l *Log) lastOf(producer kafka.ProducerID) *part {
 func (l *Log) extend(h record.Header) *part {
 	p := l.lastOf(h.ProducerID)
 	if p != nil && p.Committed {
-		p.Succeeded = true
+		p.ProducerWroteAgain = true
 		l.merge(h.ProducerID)
 	}
 	if p == nil || p.Committed {
@@ -183,8 +185,8 @@ func (l *Log) extend(h record.Header) *part {
 	return p
 }
 
-// merge joins a producer's committed parts if the next cut will have them all. So a backlog takes
-// memory for each producer, and not for each transaction.
+// merge joins a producer's committed parts into one if the last marker is below the first end, so that the next cut
+// will have them all. A backlog then takes memory for each producer, and not for each transaction.
 func (l *Log) merge(producer kafka.ProducerID) {
 	parts := l.parts[producer]
 	last := parts[len(parts)-1]
@@ -201,8 +203,9 @@ func (l *Log) merge(producer kafka.ProducerID) {
 	l.parts[producer] = parts[:1]
 }
 
-// end applies a control batch.
-func (l *Log) end(h record.Header, records *record.Iterator, aborted []Aborted) ([]Aborted, error) {
+// applyMarker ends a producer's open part with a control batch. A committed part stays in the log until a cut includes
+// it. It is dropped at once if a cut has already included it, or if it holds schemas.
+func (l *Log) applyMarker(h record.Header, records *record.Iterator, aborted []Aborted) ([]Aborted, error) {
 	p := l.lastOf(h.ProducerID)
 	if p == nil || p.Committed || !records.Next() {
 		return aborted, records.Err()
@@ -211,7 +214,7 @@ func (l *Log) end(h record.Header, records *record.Iterator, aborted []Aborted) 
 	if err != nil || (kind != record.ControlCommit && kind != record.ControlAbort) {
 		return aborted, err
 	}
-	if kind == record.ControlAbort || p.Included || l.Schemas {
+	if kind == record.ControlAbort || p.Included || l.HoldsSchemas {
 		parts := l.parts[p.Producer]
 		l.keep(p.Producer, parts[:len(parts)-1])
 	}
@@ -220,6 +223,7 @@ func (l *Log) end(h record.Header, records *record.Iterator, aborted []Aborted) 
 	}
 	p.Committed = true
 	p.Marker = h.BaseOffset
-	p.Linked = h.ProducerEpoch > p.Epoch
+	// With version 2, the coordinator raises the producer's epoch for each marker.
+	p.Version2 = h.ProducerEpoch > p.Epoch
 	return aborted, nil
 }

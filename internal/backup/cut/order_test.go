@@ -106,7 +106,7 @@ func (h *history) round(readings, reread int, listed bool) (logs []Log, acknowle
 		must(logs[i].Follow(slices.Concat(h.batches[i][:logs[i].End]...)))
 		byName[kafka.TopicPartition{Topic: "t", Partition: int32(i)}] = &logs[i]
 	}
-	logs[0].Positions = h.hasPositions
+	logs[0].HoldsPositions = h.hasPositions
 	undecided := Choose(byName, func(_ kafka.ProducerID, reading int) bool { return idle[reading] })
 	return logs, acknowledged, len(undecided.Topics) == 0
 }

@@ -1,5 +1,12 @@
 // Package generation reads the backups of Barnabas 0.3 as restore points. docs/formats/backup.md describes them.
 //
+// # Terms
+//
+//   - Generation: one numbered backup of 0.3. It has an index, and an object for each copied partition with records.
+//   - Index: the JSON document with all of a generation but its records.
+//
+// # Rules
+//
 // Invariants:
 //
 //  1. A read returns what was written, or an error that names the object.

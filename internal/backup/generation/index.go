@@ -128,7 +128,8 @@ func decodeIndex(data []byte) (*Index, error) {
 		return nil, fmt.Errorf("it has version %d, and this release reads version %d", x.Version, version)
 	}
 	for _, t := range x.Topics {
-		if kafka.CheckTopicName(t.Name) != nil || len(t.Partitions) == 0 || (t.Kind != state.Tiered && t.Kind != state.Copied && t.Kind != state.Unprotected) {
+		knownKind := t.Kind == state.Tiered || t.Kind == state.Copied || t.Kind == state.Unprotected
+		if kafka.CheckTopicName(t.Name) != nil || len(t.Partitions) == 0 || !knownKind {
 			return nil, fmt.Errorf("topic %q is invalid", t.Name)
 		}
 	}

@@ -32,7 +32,7 @@ type producerCut struct {
 // resumeTransactions begins with the parts that were open at the base point, or left out of it.
 func (c *partitionCut) resumeTransactions() {
 	for _, saved := range c.saved.Transactions {
-		part := &transactionPart{Transaction: saved, linked: saved.Linked}
+		part := &transactionPart{Transaction: saved, linked: saved.Version2}
 		switch {
 		case saved.Included && saved.Committed:
 		case saved.Committed:

@@ -63,7 +63,7 @@ func undecidedOf(p point) (undecided state.Undecided) {
 	}
 	for _, positions := range p.Partitions {
 		for _, leftOut := range positions.Transactions {
-			if !leftOut.Committed || leftOut.Linked || leftOut.Included {
+			if !leftOut.Committed || leftOut.Version2 || leftOut.Included {
 				continue
 			}
 			for _, commit := range leftOut.Commits {

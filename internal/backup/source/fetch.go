@@ -48,15 +48,15 @@ type fetch struct {
 	take   Take
 }
 
-// Fetch reads ranges that are not empty with read_uncommitted, for about the time limit. It returns
+// Fetch reads ranges that are not empty with read_uncommitted, for about the timeout. It returns
 // for each range why it was not read to its end, or nil.
-func (s *Source) Fetch(ctx context.Context, ranges []Range, limit time.Duration, take Take) ([]error, error) {
+func (s *Source) Fetch(ctx context.Context, ranges []Range, timeout time.Duration, take Take) ([]error, error) {
 	f := &fetch{ranges: slices.Clone(ranges), pieces: make([]Piece, len(ranges)), take: take}
 	tasks := make([]*task, len(ranges))
 	for i, r := range ranges {
 		tasks[i] = &task{index: i, id: r.Partition, epoch: r.LeaderEpoch, pinned: true}
 	}
-	err := s.run(ctx, call{key: kmsg.Fetch, limit: limit, timeout: fetchTimeout, size: rangesPerRequest, send: f.send, apply: f.apply}, tasks)
+	err := s.run(ctx, call{key: kmsg.Fetch, timeout: timeout, requestTimeout: fetchTimeout, size: rangesPerRequest, send: f.send, apply: f.apply}, tasks)
 	failures := make([]error, len(tasks))
 	for i, t := range tasks {
 		if !t.done {

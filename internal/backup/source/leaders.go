@@ -40,11 +40,11 @@ type task struct {
 // call is a request to the leaders of some partitions.
 type call struct {
 	key kmsg.Key
-	// limit is the time after which no failed task is repeated, and no Fetch is sent.
-	limit time.Duration
-	// timeout and size limit one request's time and partitions.
+	// timeout is the time after which no failed task is repeated, and no Fetch is sent. Requests in flight go on.
 	timeout time.Duration
-	size    int
+	// requestTimeout and size limit one request's time and partitions.
+	requestTimeout time.Duration
+	size           int
 	// send runs on a goroutine of its own, which owns the tasks. It sets their errors.
 	send func(ctx context.Context, broker kmsg.Requestor, tasks []*task) error
 	// apply, if set, runs on the caller's goroutine after send. It may reorder the tasks.
@@ -87,7 +87,7 @@ func (s *Source) run(ctx context.Context, c call, tasks []*task) error {
 }
 
 func (d *dispatch) loop(ctx context.Context) error {
-	deadline := time.Now().Add(d.limit)
+	deadline := time.Now().Add(d.timeout)
 	pause := adminconn.RetryPause
 	var retry <-chan time.Time
 	d.start(ctx)
@@ -152,7 +152,7 @@ func (d *dispatch) leaderOf(t *task) (leader, error) {
 	return l, nil
 }
 
-// fail keeps a task for another attempt if its error can pass.
+// fail keeps a task for another attempt, unless its error is permanent or its partition is in Source.failing.
 func (d *dispatch) fail(t *task) {
 	for _, final := range []error{ErrChanged, client.ErrTopicAuthorization, client.ErrUnsupportedVersion, kerr.CorruptMessage, errDamaged} {
 		if errors.Is(t.err, final) {
@@ -182,7 +182,7 @@ func (d *dispatch) start(ctx context.Context) {
 }
 
 func (d *dispatch) attempt(ctx context.Context, broker int32, tasks []*task) {
-	ctx, cancel := context.WithTimeout(ctx, d.timeout)
+	ctx, cancel := context.WithTimeout(ctx, d.requestTimeout)
 	defer cancel()
 	for _, t := range tasks {
 		t.err = errOmitted

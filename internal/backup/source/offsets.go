@@ -33,8 +33,8 @@ type Offset struct {
 	Err         error
 }
 
-// Offsets returns a response for each query. It repeats failed ones for at most the time limit.
-func (s *Source) Offsets(ctx context.Context, queries []Query, limit time.Duration) ([]Offset, error) {
+// Offsets returns a response for each query. It repeats failed ones for at most the timeout.
+func (s *Source) Offsets(ctx context.Context, queries []Query, timeout time.Duration) ([]Offset, error) {
 	offsets := make([]Offset, len(queries))
 	tasks := make([]*task, len(queries))
 	for i, q := range queries {
@@ -56,7 +56,7 @@ func (s *Source) Offsets(ctx context.Context, queries []Query, limit time.Durati
 		}
 		return nil
 	}
-	err := s.run(ctx, call{key: kmsg.ListOffsets, limit: limit, timeout: offsetsTimeout, size: offsetsPerRequest, send: send}, tasks)
+	err := s.run(ctx, call{key: kmsg.ListOffsets, timeout: timeout, requestTimeout: offsetsTimeout, size: offsetsPerRequest, send: send}, tasks)
 	for i, t := range tasks {
 		offsets[i].Err = t.err
 	}
@@ -97,8 +97,8 @@ type EpochEnd struct {
 	Err   error
 }
 
-// EpochEnds returns a response for each query. It repeats failed ones for at most the time limit.
-func (s *Source) EpochEnds(ctx context.Context, queries []EpochQuery, limit time.Duration) ([]EpochEnd, error) {
+// EpochEnds returns a response for each query. It repeats failed ones for at most the timeout.
+func (s *Source) EpochEnds(ctx context.Context, queries []EpochQuery, timeout time.Duration) ([]EpochEnd, error) {
 	ends := make([]EpochEnd, len(queries))
 	tasks := make([]*task, len(queries))
 	for i, q := range queries {
@@ -120,7 +120,7 @@ func (s *Source) EpochEnds(ctx context.Context, queries []EpochQuery, limit time
 		}
 		return nil
 	}
-	err := s.run(ctx, call{key: kmsg.OffsetForLeaderEpoch, limit: limit, timeout: offsetsTimeout, size: offsetsPerRequest, send: send}, tasks)
+	err := s.run(ctx, call{key: kmsg.OffsetForLeaderEpoch, timeout: timeout, requestTimeout: offsetsTimeout, size: offsetsPerRequest, send: send}, tasks)
 	for i, t := range tasks {
 		ends[i].Err = t.err
 	}

@@ -33,7 +33,9 @@ func Scan(data []byte, from, until kafka.Offset) (Piece, error) {
 		if err == nil {
 			err = record.Verify(data[size : size+h.Size])
 		}
-		if err == nil && (h.NextOffset() <= piece.To || (size > 0 && h.BaseOffset < piece.To)) {
+		// Only the first batch may begin below the offset that the piece has reached.
+		overlapsPrevious := size > 0 && h.BaseOffset < piece.To
+		if err == nil && (h.NextOffset() <= piece.To || overlapsPrevious) {
 			err = fmt.Errorf("it has the offsets %d to %d", h.BaseOffset, h.LastOffset())
 		}
 		if err != nil {
@@ -52,8 +54,8 @@ func Scan(data []byte, from, until kafka.Offset) (Piece, error) {
 }
 
 func (p *Piece) add(h record.Header) {
-	thinned := h.Magic == record.MagicV2 && h.Count <= h.LastOffsetDelta
-	p.Sparse = p.Sparse || thinned || h.BaseOffset > p.To
+	lacksRecords := h.Magic == record.MagicV2 && h.Count <= h.LastOffsetDelta
+	p.Sparse = p.Sparse || lacksRecords || h.BaseOffset > p.To
 	p.Transactional = p.Transactional || h.Attributes.IsTransactional()
 	if !h.Attributes.IsControl() && h.Count != 0 {
 		p.Newest = max(p.Newest, h.MaxTimestamp)

@@ -29,9 +29,11 @@ type Source struct {
 	cluster *inspect.Cluster
 	// topics has the leaders of the topics of the last listing.
 	topics map[state.ID]*routes
-	// failing has the partitions that a kind of request has waited for in vain. It does not wait again.
+	// failing has the partitions for which a kind of request was still failing at the end of a call. Later calls try
+	// such a partition once and do not retry it until it has succeeded, so that it does not delay every step.
 	failing map[failure]bool
-	// stuck has the transactional ids whose markers the last AwaitMarkers has waited for in vain.
+	// stuck has the transactional ids whose markers were still missing when the last AwaitMarkers ended. The next one
+	// does not wait for them again.
 	stuck map[string]bool
 }
 

@@ -17,16 +17,16 @@ const (
 	lastMarkerPause  = 500 * time.Millisecond
 )
 
-// AwaitMarkers waits, for at most the time limit, until the transactions that have committed before
+// AwaitMarkers waits, for at most the timeout, until the transactions that have committed before
 // the call have all their markers. It sees only the transactional ids that the client may describe.
-func (s *Source) AwaitMarkers(ctx context.Context, limit time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+func (s *Source) AwaitMarkers(ctx context.Context, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	awaited, err := s.committing(ctx)
 	if err != nil {
 		return err
 	}
-	hopeless := func() bool {
+	onlyStuckRemain := func() bool {
 		for id := range awaited {
 			if !s.stuck[id] {
 				return false
@@ -34,7 +34,7 @@ func (s *Source) AwaitMarkers(ctx context.Context, limit time.Duration) error {
 		}
 		return true
 	}
-	for pause := firstMarkerPause; !hopeless() && retry.Sleep(ctx, pause); pause = min(2*pause, lastMarkerPause) {
+	for pause := firstMarkerPause; !onlyStuckRemain() && retry.Sleep(ctx, pause); pause = min(2*pause, lastMarkerPause) {
 		if now, err := s.committing(ctx); err == nil {
 			maps.DeleteFunc(awaited, func(id string, _ bool) bool { return !now[id] })
 		}

@@ -2,6 +2,19 @@
 // cluster at one cut. It is pure, and knows neither the cluster nor the store. The JSON names of its
 // fields are part of the format in docs/formats/backup-journal.md.
 //
+// # Terms
+//
+//   - Point: a restore point, which is a Header and a State. Package backup defines round, cut, position and lack.
+//   - Copy: a numbered series of stored batches of one partition. A partition gets a new copy after a truncation, and
+//     when a compacted log is read again, because stored batches are never changed.
+//   - Extent: the offsets for which a point uses one copy.
+//   - Piece: a range of offsets of one copy.
+//   - Recopy: a new copy of a compacted partition that is still being read, and that no extent names yet.
+//   - Left out: a transaction is left out if its batches are below the point's end, but a restore skips them.
+//   - Needs: the stored offsets that a point restores or is still copying. The upkeep must not delete them.
+//
+// # Ownership
+//
 // A State has one owner. Its clones share the values of its maps, so nothing changes those in place.
 //
 // Files:

@@ -26,7 +26,7 @@ func (id ID) String() string { return kafka.UUID(id).String() }
 // Compare orders ids by their bytes.
 func (id ID) Compare(other ID) int { return bytes.Compare(id[:], other[:]) }
 
-// PartitionID names a partition of one life of a topic.
+// PartitionID names a partition by its topic id, so it differs for a topic that was deleted and created again.
 type PartitionID struct {
 	Topic     ID    `json:"topic"`
 	Partition int32 `json:"partition"`
@@ -37,7 +37,7 @@ func (id PartitionID) Compare(other PartitionID) int {
 	return cmp.Or(id.Topic.Compare(other.Topic), cmp.Compare(id.Partition, other.Partition))
 }
 
-// Copy numbers one reading of a partition's log. The batches of a copy are stored in the order of their offsets.
+// Copy is the number of a series of stored batches of one partition. They are stored in the order of their offsets.
 type Copy int64
 
 // Partition is a partition at a restore point. All ends are exclusive.
@@ -46,9 +46,11 @@ type Partition struct {
 	// End is at most Start for an Unprotected topic, and the end of the remote segments for a Tiered one.
 	Start kafka.Offset `json:"start,omitempty"`
 	End   kafka.Offset `json:"end,omitempty"`
-	// Wanted is the end that the point should have. Offsets between End and Wanted are missing from it.
+	// Wanted is the high watermark that was last read, and so the end that the point should have. Offsets between End
+	// and Wanted are missing from the point.
 	Wanted kafka.Offset `json:"wanted,omitempty"`
-	// Issued is the highest end that the partition is known to have had, also before a truncation.
+	// Issued is the highest end that the partition is known to have had, also before a truncation. A restore raises
+	// the log's end to it, so that no offset is issued twice.
 	Issued kafka.Offset `json:"issued,omitempty"`
 	// Oldest is the time of the oldest record that is missing from the point, or zero if that is unknown.
 	Oldest time.Time `json:"oldest,omitzero"`

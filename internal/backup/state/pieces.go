@@ -22,7 +22,8 @@ type Piece struct {
 	To   kafka.Offset `json:"to"`
 }
 
-// NoCopy stands for offsets that a point claims, but assigns to no copy. They are never stored.
+// NoCopy stands for offsets that are between a partition's Start and End, but in none of its extents. They are never
+// stored.
 const NoCopy Copy = -1
 
 func (p Piece) String() string {

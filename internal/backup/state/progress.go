@@ -8,7 +8,7 @@ import (
 
 // Progress is how far a partition has been copied.
 type Progress struct {
-	// Copied is the end of the stored batches. It is above End after an incomplete round.
+	// Copied is the end of the stored batches. It can be above End after a round that was no cut.
 	Copied kafka.Offset `json:"copied,omitempty"`
 	// Pending are the transactions at Copied, if that is above End.
 	Pending []Transaction `json:"pending,omitempty"`

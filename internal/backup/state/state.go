@@ -36,7 +36,8 @@ type Header struct {
 // minute after which a second instance takes over.
 const MaxPause = 30 * time.Second
 
-// LacksCut begins the lack of a point whose round has not read all partitions to their ends.
+// LacksCut is the prefix of the entry in Header.Lacks which says that the round has not read all partitions to their
+// ends.
 const LacksCut = "the newest positions and transactions"
 
 // IsCut reports whether the point's round has read to its end each partition that the backup may read.
@@ -105,11 +106,12 @@ type Cluster struct {
 	// Defaults are the dynamic defaults of all brokers. Withheld names those that are secret.
 	Defaults map[string]string `json:"defaults,omitempty"`
 	Withheld []string          `json:"withheld,omitempty"`
-	// MayRepeat is set if the groups' offsets were read by request, and not from their topic.
+	// MayRepeat is set if the groups' offsets were read with OffsetFetch, and not from __consumer_offsets. They may
+	// then be older than the transactions, so an exactly-once application may repeat records after a restore.
 	MayRepeat bool `json:"mayRepeat,omitempty"`
-	// Undecided is that of the last complete round. It is nil in the points of 0.4, which did not check it.
+	// Undecided is that of the last cut. It is nil in the points of 0.4, which did not check it.
 	Undecided *Undecided `json:"undecided,omitempty"`
-	// Chosen is set if the user has chosen the topics, and is not in the scope of "cluster backup".
+	// Chosen is set if the user has chosen the topics, as with "barnabas backup". It is not set by "cluster backup".
 	Chosen bool `json:"chosen,omitempty"`
 	// IntervalMs is the time between rounds. It is set only by a backup that keeps to MaxPause.
 	IntervalMs int64 `json:"intervalMs,omitempty"`

@@ -25,10 +25,10 @@ type Transaction struct {
 	// Last is the offset of its last record, and Marker that of its commit marker.
 	Last   kafka.Offset `json:"last,omitempty"`
 	Marker kafka.Offset `json:"marker,omitempty"`
-	// Linked is set if the marker shows version 2, so that Epoch identifies it in all partitions.
-	Linked bool `json:"linked,omitempty"`
-	// Succeeded is set if its producer has written to the partition after the marker.
-	Succeeded bool `json:"succeeded,omitempty"`
+	// Version2 is set if the marker shows version 2, so that Epoch identifies it in all partitions.
+	Version2 bool `json:"linked,omitempty"`
+	// ProducerWroteAgain is set if its producer has written to the partition after the marker.
+	ProducerWroteAgain bool `json:"succeeded,omitempty"`
 	// Commits are the offsets that it commits, in a partition of __consumer_offsets.
 	Commits []Commit `json:"commits,omitempty"`
 }

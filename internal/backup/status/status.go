@@ -1,6 +1,14 @@
 // Package status has the documents that "barnabas backup" and "barnabas standby" serve at /status, and that
 // doctor and the console read. Each service judges its own state, so that all of them report the same problems.
 //
+// # Terms
+//
+//   - Protected: a record is protected if the newest restore point can restore it.
+//   - Standby: a StandbyReport is about "barnabas standby", which keeps a second cluster up to date. Report.Standby
+//     is unrelated: it marks an instance of "barnabas backup" that waits while another writes the backup.
+//
+// # Layout
+//
 // Files:
 //
 //	status.go   the backup's report, and the parts of both

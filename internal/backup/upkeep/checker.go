@@ -44,7 +44,7 @@ type Checker struct {
 	// others has the damage of objects that are no packs.
 	others []error
 	// recent begins again with the newest pack at each interval. all passes every pack.
-	recent, all walk
+	recent, all scan
 }
 
 // NewChecker returns the checker of an upkeep's journal.

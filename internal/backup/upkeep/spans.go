@@ -26,12 +26,12 @@ func (u *Upkeep) trimSpans(ctx context.Context, now time.Time) error {
 		case s.Wasted.IsZero():
 			unmarked = append(unmarked, s)
 		}
-		if !p.goOn(err) {
+		if !p.noteAndContinue(err) {
 			return p.err()
 		}
 	}
 	if len(unmarked) > 0 {
-		p.goOn(u.editor.MarkWasted(ctx, unmarked, now))
+		p.noteAndContinue(u.editor.MarkWasted(ctx, unmarked, now))
 	}
 	return p.err()
 }
@@ -69,7 +69,7 @@ func (u *Upkeep) mergeSpans(ctx context.Context) error {
 	var p problems
 	for spans := u.editor.OldSpans(); len(spans) > 0; {
 		n := mergeable(spans)
-		if n > 1 && !p.goOn(u.editor.Merge(ctx, spans[:n])) {
+		if n > 1 && !p.noteAndContinue(u.editor.Merge(ctx, spans[:n])) {
 			break
 		}
 		spans = spans[max(1, n):]

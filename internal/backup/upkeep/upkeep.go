@@ -18,7 +18,7 @@ type Options struct {
 const (
 	// maxPeriod is the longest time for which a chapter stays open, and between two expiries.
 	maxPeriod = time.Hour
-	// sweepInterval is the time after which a sweep looks again for what a rival has left.
+	// sweepInterval is the time after which a sweep looks again for what another instance has left.
 	sweepInterval = 24 * time.Hour
 )
 
@@ -62,7 +62,7 @@ func elapsed(since, now time.Time, interval time.Duration) bool {
 func (u *Upkeep) Step(ctx context.Context, now time.Time) error {
 	var p problems
 	for _, task := range []func(context.Context, time.Time) error{u.fold, u.expire, u.sweep} {
-		if !p.goOn(task(ctx, now)) {
+		if !p.noteAndContinue(task(ctx, now)) {
 			u.expired = time.Time{}
 			u.swept = time.Time{}
 			break
@@ -70,7 +70,7 @@ func (u *Upkeep) Step(ctx context.Context, now time.Time) error {
 	}
 	if p.damage != nil && p.failure == nil {
 		// An object is also missing if another instance has taken over, and has replaced it.
-		p.goOn(u.editor.Confirm(ctx))
+		p.noteAndContinue(u.editor.Confirm(ctx))
 	}
 	return p.err()
 }
@@ -80,8 +80,8 @@ type problems struct {
 	damage, failure error
 }
 
-// goOn notes the result of a task, and reports whether the next may run. Only the first damage is kept.
-func (p *problems) goOn(err error) bool {
+// noteAndContinue notes the result of a task, and reports whether the next may run. Only the first damage is kept.
+func (p *problems) noteAndContinue(err error) bool {
 	switch {
 	case err == nil:
 	case !errors.Is(err, journal.ErrDamaged):
@@ -131,8 +131,8 @@ func (u *Upkeep) expire(ctx context.Context, now time.Time) error {
 		}
 	}
 	var p problems
-	if p.goOn(u.trimSpans(ctx, now)) && p.goOn(u.mergeSpans(ctx)) && found {
-		p.goOn(u.deleteGenerations(ctx, horizon))
+	if p.noteAndContinue(u.trimSpans(ctx, now)) && p.noteAndContinue(u.mergeSpans(ctx)) && found {
+		p.noteAndContinue(u.deleteGenerations(ctx, horizon))
 	}
 	return p.err()
 }

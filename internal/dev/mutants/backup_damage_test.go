@@ -68,8 +68,8 @@ var backupDamageFaults = []fault{
 	{
 		name:    "history_not_tested_after_a_repair",
 		file:    backupDir + "/repair.go",
-		is:      "p.distrust()",
-		becomes: "if !PLANTED {\np.distrust()\n}",
+		is:      "p.requireHistoryCheck()",
+		becomes: "if !PLANTED {\np.requireHistoryCheck()\n}",
 		test:    "TestOtherHistoryIsNoPatch",
 	},
 	{

@@ -8,11 +8,11 @@ import (
 	"barnabas/internal/backup/journal"
 )
 
-// maxCredit limits the bytes that one step of a walk reads.
+// maxCredit limits the bytes that one step of a scan reads.
 const maxCredit = 256 << 20
 
-// walk reads packs from newer to older ones, at a rate.
-type walk struct {
+// scan reads packs from newer to older ones, at a rate.
+type scan struct {
 	cursor journal.Cursor
 	// began is when the cursor was last at the newest pack. ended is set once it has passed the oldest.
 	began time.Time
@@ -22,7 +22,7 @@ type walk struct {
 	credited time.Time
 }
 
-func (w *walk) restart(now time.Time) {
+func (w *scan) restart(now time.Time) {
 	w.cursor = journal.Cursor{Entry: math.MaxInt64}
 	w.began = now
 	w.ended = false
@@ -52,10 +52,10 @@ func (c *Checker) readPacks(ctx context.Context, now time.Time) error {
 	return c.advance(ctx, &c.all, now)
 }
 
-// advance reads packs while a walk has credit, which it saves for at most an interval.
-func (c *Checker) advance(ctx context.Context, w *walk, now time.Time) error {
-	const walks = 2
-	bytesPerHour := float64(c.options.BytesPerDay) / 24 / walks
+// advance reads packs while a scan has credit. A scan saves up credit for at most an interval.
+func (c *Checker) advance(ctx context.Context, w *scan, now time.Time) error {
+	const scans = 2
+	bytesPerHour := float64(c.options.BytesPerDay) / 24 / scans
 	limit := min(maxCredit, bytesPerHour*c.options.Interval.Hours())
 	w.credit = min(limit, w.credit+bytesPerHour*now.Sub(w.credited).Abs().Hours())
 	w.credited = now
