@@ -458,7 +458,7 @@ func TestOnceFailsBesideAnotherInstance(t *testing.T) {
 	s.once("")
 	s.fill(l, 1)
 	must(s.newRunner().Once(t.Context()))
-	if _, err := s.runner.Once(t.Context()); !errors.Is(err, journal.ErrRival) {
+	if _, err := s.runner.Once(t.Context()); !errors.Is(err, journal.ErrOtherWriter) {
 		t.Error(err)
 	}
 	s.wantRecords(s.once(""), 1)

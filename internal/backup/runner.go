@@ -66,7 +66,7 @@ func New(o Options) *Runner {
 }
 
 // Once runs rounds until no backlog or recopy advances any more, and then the upkeep. It fails with
-// journal.ErrRival if another instance writes the journal. After an error it may be called again.
+// journal.ErrOtherWriter if another instance writes the journal. After an error it may be called again.
 func (r *Runner) Once(ctx context.Context) (Result, error) {
 	if r.session != nil {
 		r.session.invalidateCaches()
@@ -116,7 +116,7 @@ func (r *Runner) Run(ctx context.Context, each func(Result, error)) error {
 			r.startUpkeep(ctx)
 			r.pause(ctx, pause)
 		case ctx.Err() != nil:
-		case errors.Is(err, journal.ErrRival):
+		case errors.Is(err, journal.ErrOtherWriter):
 			r.standBy(ctx, err)
 		case !succeeded && isPermanent(err):
 			return err

@@ -22,7 +22,7 @@ import (
 	"barnabas/kafkatest"
 )
 
-// target is a real cluster with the held topic "a".
+// target is a real cluster with the restoring topic "a".
 type target struct {
 	*inspect.Cluster
 	t         testing.TB
@@ -30,7 +30,7 @@ type target struct {
 	bootstrap string
 }
 
-var quiet = client.Logger(slog.New(slog.DiscardHandler))
+var discardLogs = client.Logger(slog.New(slog.DiscardHandler))
 
 func connectTo(t testing.TB, addresses ...string) *target {
 	ctx := testwait.Context(t)
@@ -38,10 +38,10 @@ func connectTo(t testing.TB, addresses ...string) *target {
 	keepConn := clientopt.With(func(s *clientopt.Settings) {
 		s.OnAdminConn = func(conn *adminconn.Conn) { c.Conn = conn }
 	})
-	c.Admin = must(client.NewAdmin(c.properties(nil), quiet, client.EngineOption(keepConn)))
+	c.Admin = must(client.NewAdmin(c.properties(nil), discardLogs, client.EngineOption(keepConn)))
 	t.Cleanup(func() { check(t, c.Admin.Close()) })
 	c.NewConsumer = func(own client.Properties, more ...client.Option) (*client.Consumer, error) {
-		return client.NewConsumer(c.properties(own), append(more, quiet)...)
+		return client.NewConsumer(c.properties(own), append(more, discardLogs)...)
 	}
 	return c
 }
@@ -118,7 +118,7 @@ func TestImportSurvivesTheLossOfLeaders(t *testing.T) {
 			t.Errorf("partition %d has %v", n, got)
 		}
 	}
-	if _, err := Open(c.ctx, c.Cluster, partitionsOf("a", 1)); !errors.Is(err, ErrNotHeld) {
+	if _, err := Open(c.ctx, c.Cluster, partitionsOf("a", 1)); !errors.Is(err, ErrNotRestoring) {
 		t.Errorf("opening a released topic gives %v", err)
 	}
 }
@@ -138,7 +138,7 @@ func (c *target) importSparse(i *Importer) {
 	check(c.t, i.Flush(c.ctx))
 }
 
-func TestGroupsAreSetWhileTheTopicIsHeldAndPassTheGaps(t *testing.T) {
+func TestGroupsAreSetWhileTheTopicIsRestoringAndPassTheGaps(t *testing.T) {
 	t.Parallel()
 	c := connectTo(t, testnode.Start(t).Addr())
 	c.importSparse(c.hold(1, 1, nil))
@@ -151,7 +151,7 @@ func TestGroupsAreSetWhileTheTopicIsHeldAndPassTheGaps(t *testing.T) {
 	must(c.Admin.DeleteRecords(c.ctx, map[client.TopicPartition]int64{id: 5}))
 	c.release()
 	for _, mode := range modes {
-		consumer := must(client.NewShareConsumer(c.properties(client.Properties{"group.id": mode, "share.acquire.mode": mode}), quiet))
+		consumer := must(client.NewShareConsumer(c.properties(client.Properties{"group.id": mode, "share.acquire.mode": mode}), discardLogs))
 		check(t, consumer.Subscribe([]string{"a"}))
 		var got []kafka.Offset
 		for len(got) < len(sparseOffsets) {

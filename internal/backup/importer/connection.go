@@ -41,7 +41,8 @@ func connect(cluster *inspect.Cluster) (*connection, error) {
 	return &connection{Conn: conn, owner: owner, epochs: &cluster.ResetEpochs}, nil
 }
 
-// Metadata reports no leader where it would be one from before a Reset, which may still have the old log.
+// Metadata reports a partition as having no leader if its leader epoch is from before its last Reset, because that
+// leader may still have the old log.
 func (c *connection) Metadata(ctx context.Context, topics []string) (*kmsg.MetadataResponse, error) {
 	metadata, err := c.Conn.Metadata(ctx, topics)
 	if err != nil {

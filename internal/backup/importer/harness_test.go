@@ -69,11 +69,11 @@ func offsetsIn(t testing.TB, batches []record.Batch) (offsets []kafka.Offset) {
 
 // fakeCluster is the topic "a" on three brokers, which follow the protocol of the import.
 type fakeCluster struct {
-	mu     sync.Mutex
-	id     kafka.UUID // zero: the topic does not exist
-	held   bool
-	logs   []fakeLog
-	random *rand.Rand // nil: nothing fails
+	mu        sync.Mutex
+	id        kafka.UUID // zero: the topic does not exist
+	restoring bool
+	logs      []fakeLog
+	random    *rand.Rand // nil: nothing fails
 	// stall holds back requests while it is open, if it is not nil.
 	stall    chan struct{}
 	requests int
@@ -99,7 +99,7 @@ func (l *fakeLog) elect() {
 }
 
 func newFakeCluster(partitions int) *fakeCluster {
-	c := &fakeCluster{id: kafka.UUID{0: 1}, held: true, logs: make([]fakeLog, partitions)}
+	c := &fakeCluster{id: kafka.UUID{0: 1}, restoring: true, logs: make([]fakeLog, partitions)}
 	for i := range c.logs {
 		c.logs[i].leader = int32(i % 3)
 	}
@@ -108,7 +108,7 @@ func newFakeCluster(partitions int) *fakeCluster {
 
 func (c *fakeCluster) open(t *testing.T) *Importer {
 	t.Helper()
-	i, err := open(t.Context(), c, partitionsOf("a", len(c.logs)), minPatience)
+	i, err := open(t.Context(), c, partitionsOf("a", len(c.logs)), minRetryTimeout)
 	check(t, err)
 	t.Cleanup(i.Close)
 	return i
@@ -180,7 +180,7 @@ func (c *fakeCluster) append(broker int32, id kafka.UUID, p kmsg.ProduceRequestT
 		return kafka.ErrUnknownTopicID, -1
 	case broker != l.leader:
 		return kafka.ErrNotLeaderOrFollower, -1
-	case !c.held:
+	case !c.restoring:
 		return kafka.ErrPolicyViolation, -1
 	case refusal != nil:
 		return kafka.ErrInvalidRequest, -1

@@ -21,16 +21,17 @@ const (
 const (
 	// maxBuffered is the memory of queued batches from which Append waits.
 	maxBuffered = 64 << 20
-	// maxHeldBack is the memory of last batches from which a partition no longer waits for its next gap.
-	maxHeldBack = 64 << 20
-	// minPatience is how long a partition may fail at least. It is the default of delivery.timeout.ms,
-	// and outlasts the restart of a partition's only broker.
-	minPatience = 2 * time.Minute
+	// maxPendingBytes limits the memory of the pending batches of all partitions. Beyond it, a partition's last batch
+	// is queued at once, and a gap after it gets a filler.
+	maxPendingBytes = 64 << 20
+	// minRetryTimeout is the lower bound of Importer.retryTimeout. It is the default of delivery.timeout.ms, and
+	// outlasts the restart of a partition's only broker.
+	minRetryTimeout = 2 * time.Minute
 )
 
 var (
-	// ErrNotHeld is wrapped by the error for a topic that lacks TopicKey.
-	ErrNotHeld = errors.New("the topic is not held for a restore: it was created without " + TopicKey + ", or that key was removed")
+	// ErrNotRestoring is wrapped by the error for a topic that lacks TopicKey.
+	ErrNotRestoring = errors.New("the topic is not held for a restore: it was created without " + TopicKey + ", or that key was removed")
 
 	errClosed = errors.New("the importer is closed")
 )
@@ -40,19 +41,20 @@ var (
 // call returns it, and a new Importer continues from the committed ends.
 type Importer struct {
 	cluster transport
-	// patience is how long a partition may fail before the import does.
-	patience time.Duration
-	queues   map[kafka.TopicPartition]*queue
+	// retryTimeout is how long the requests for a partition may fail without a success before the import ends.
+	retryTimeout time.Duration
+	queues       map[kafka.TopicPartition]*queue
 	// running ends with the import, and its cause is the error.
 	running context.Context
 	fail    context.CancelCauseFunc
 	workers sync.WaitGroup
-	// coveredAtEnd is the largest gap that the last batch of a log covers. The caller owns it.
+	// coveredAtEnd is the largest gap that the last batch of a log covers. The goroutine that calls the methods owns
+	// it.
 	coveredAtEnd kafka.Offset
-	// heldBack has the partitions with a last batch or a gap that waits, each with the size of that batch.
-	// heldBytes is their sum. The caller owns both.
-	heldBack  map[kafka.TopicPartition]int
-	heldBytes int
+	// pending has the partitions with a pending batch or gap, each with the size of that batch. pendingBytes is the
+	// sum of the sizes. The goroutine that calls the methods owns both.
+	pending      map[kafka.TopicPartition]int
+	pendingBytes int
 
 	mu       sync.Mutex
 	brokers  map[int32]*broker // guarded by mu
@@ -70,18 +72,18 @@ func Open(ctx context.Context, cluster *inspect.Cluster, partitions []kafka.Topi
 	if err != nil {
 		return nil, err
 	}
-	return open(ctx, conn, partitions, max(cluster.Conn.Timeout, minPatience))
+	return open(ctx, conn, partitions, max(cluster.Conn.Timeout, minRetryTimeout))
 }
 
 // open takes over the transport, also if it fails.
-func open(ctx context.Context, cluster transport, partitions []kafka.TopicPartition, patience time.Duration) (*Importer, error) {
+func open(ctx context.Context, cluster transport, partitions []kafka.TopicPartition, retryTimeout time.Duration) (*Importer, error) {
 	i := &Importer{
-		cluster:  cluster,
-		patience: patience,
-		queues:   make(map[kafka.TopicPartition]*queue, len(partitions)),
-		heldBack: map[kafka.TopicPartition]int{},
-		brokers:  map[int32]*broker{},
-		progress: make(chan struct{}),
+		cluster:      cluster,
+		retryTimeout: retryTimeout,
+		queues:       make(map[kafka.TopicPartition]*queue, len(partitions)),
+		pending:      map[kafka.TopicPartition]int{},
+		brokers:      map[int32]*broker{},
+		progress:     make(chan struct{}),
 
 		coveredAtEnd: MaxCovered,
 	}
@@ -155,14 +157,14 @@ func (i *Importer) extend(ctx context.Context, partition kafka.TopicPartition, b
 	if err != nil {
 		return fmt.Errorf("partition %s: %w", partition, err)
 	}
-	i.heldBytes -= i.heldBack[partition]
-	delete(i.heldBack, partition)
-	if i.heldBytes+len(s.last) > maxHeldBack {
+	i.pendingBytes -= i.pending[partition]
+	delete(i.pending, partition)
+	if i.pendingBytes+len(s.last) > maxPendingBytes {
 		batches = s.emitLast(batches, s.last.NextOffset())
 	}
 	if s.emitted < s.next {
-		i.heldBack[partition] = len(s.last)
-		i.heldBytes += len(s.last)
+		i.pending[partition] = len(s.last)
+		i.pendingBytes += len(s.last)
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -178,10 +180,10 @@ func (i *Importer) extend(ctx context.Context, partition kafka.TopicPartition, b
 	return nil
 }
 
-// Flush returns when everything that was given is committed. RaiseEnd should come before it, so that
-// the gap after the last batch is written as one.
+// Flush returns when everything that was appended is committed. Call RaiseEnd before Flush and not after it, so that
+// the last batch is still pending, and the gap after it is written in one piece.
 func (i *Importer) Flush(ctx context.Context) error {
-	for partition := range i.heldBack {
+	for partition := range i.pending {
 		if err := i.extend(ctx, partition, func(s *sequence) ([]byte, error) { return s.emit(nil, i.coveredAtEnd), nil }); err != nil {
 			return err
 		}
@@ -208,7 +210,7 @@ func (i *Importer) await(ctx context.Context, done func() bool) error {
 	}
 }
 
-// Close drops what is not committed yet, and closes the connections. The topics stay held.
+// Close drops what is not committed yet, and closes the connections. The topics keep TopicKey, and so stay closed to clients.
 func (i *Importer) Close() {
 	i.mu.Lock()
 	i.fail(errClosed) // under the lock, so that no goroutine starts afterwards

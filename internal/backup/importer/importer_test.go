@@ -119,7 +119,7 @@ func TestDeposedLeaderIsNotAsked(t *testing.T) {
 
 func TestLastingFailuresEndTheImport(t *testing.T) {
 	for want, fault := range map[string]func(*fakeCluster){
-		ErrNotHeld.Error():       func(c *fakeCluster) { c.held = false },
+		ErrNotRestoring.Error():  func(c *fakeCluster) { c.restoring = false },
 		"a-0: the topic was del": func(c *fakeCluster) { c.id = kafka.UUID{} },
 		"deleted during":         func(c *fakeCluster) { c.id = kafka.UUID{0: 2} },
 		"has failed for 2m0s":    func(c *fakeCluster) { c.logs[0].leader = -1 },

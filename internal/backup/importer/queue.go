@@ -25,10 +25,11 @@ type queue struct {
 	// committed is the end that a leader has reported, or NoOffset before the first response.
 	committed kafka.Offset
 	chunks    []chunk
-	tail      sequence
-	memory    int
+	// tail is the end of the queued batches, with what is pending after them.
+	tail   sequence
+	memory int
 
-	// active says that the queue waits for a leader or for its turn, or is in a request.
+	// active is set while the queue waits for a leader or for a place in a request, or is in a request.
 	active      bool
 	topicID     kafka.UUID
 	leader      int32 // negative if it has to be looked up
@@ -74,8 +75,11 @@ func (q *queue) peek(limit int) (parts [][]byte, size int, end kafka.Offset) {
 	return parts, size, end
 }
 
-// commit drops what lies below a committed log end. After a change of the leader that end can be inside
-// a chunk. A request of an interrupted restore can take it beyond all of them.
+// commit records the committed end that a leader has reported, and drops the batches below it (invariant 2).
+//
+// That end need not be the end of a chunk. After a change of leader, the new leader may have only the first batches
+// of a chunk. And a request that an interrupted restore had sent may arrive late, and move the end beyond all chunks.
+// An end below the previous one means that the log has lost records (invariant 3).
 func (q *queue) commit(end kafka.Offset) error {
 	if end < q.committed {
 		return fmt.Errorf("the log ends at offset %d, although it had committed the offsets below %d; run the restore again to continue from there", end, q.committed)

@@ -21,7 +21,7 @@ import (
 // resetPartitions is the number of partitions in one request, which the controller writes as one batch.
 const resetPartitions = 1000
 
-// ErrNotFollowed is wrapped by the error of Reset for a topic that is not both held and followed.
+// ErrNotFollowed is wrapped by the error of Reset for a topic that is not both restoring and followed.
 var ErrNotFollowed = errors.New("the topic is not that of a standby: it lacks " + TopicKey + " or " + kafka.RestoreFollowsKey)
 
 // Reset empties partitions of followed topics, so that their logs start and end at offset 0. When it has
@@ -46,8 +46,9 @@ func Reset(ctx context.Context, cluster *inspect.Cluster, partitions []kafka.Top
 			}
 		}
 	}
-	// A leader responds only while it has enough replicas in sync. There is then no eligible leader replica,
-	// which could have missed the reset.
+	// A replica outside the ISR may have missed the reset, and could be elected if it were an eligible leader replica
+	// (KIP-966). A leader responds to Open only while it has enough replicas in sync, and a partition then has no
+	// eligible leader replicas.
 	i, err := Open(ctx, cluster, partitions)
 	if err != nil {
 		return err
@@ -77,7 +78,7 @@ func (r *reset) run(ctx context.Context) error {
 
 // repeat calls step with the topic's metadata, until it succeeds or fails for good.
 func (r *reset) repeat(ctx context.Context, step func(context.Context, topic) error) error {
-	deadline := time.Now().Add(max(r.conn.Timeout, minPatience))
+	deadline := time.Now().Add(max(r.conn.Timeout, minRetryTimeout))
 	for {
 		t, err := r.describe(ctx)
 		if err == nil {
@@ -113,7 +114,8 @@ func (r *reset) describe(ctx context.Context) (topic, error) {
 	return t, nil
 }
 
-// beginEpochs has the controller begin the first valid epoch of each partition. It refuses if t is outdated.
+// beginEpochs has the controller begin the next leader epoch of each partition as its first valid one, which makes
+// the replicas remove their older logs. The controller refuses if the leader epochs in t are outdated.
 func (r *reset) beginEpochs(ctx context.Context, t topic) error {
 	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: r.topic}
 	for _, number := range r.partitions {
@@ -139,12 +141,14 @@ func (r *reset) beginEpochs(ctx context.Context, t topic) error {
 	if err := adminconn.ResponseError(result.ErrorCode, result.ErrorMessage); err != nil {
 		return err
 	}
-	r.distrustBefore(t, 1)
+	r.setMinLeaderEpochs(t, 1)
 	return nil
 }
 
-// distrustBefore makes the cluster's importers ignore the leaders before the epochs of t, plus an increment.
-func (r *reset) distrustBefore(t topic, increment kafka.LeaderEpoch) {
+// setMinLeaderEpochs records the leader epoch of each partition in t, plus an increment, as the lowest that the
+// cluster's importers accept. A broker with outdated metadata could otherwise direct them to a leader from before the
+// reset, which may still have the old log. See connection.Metadata.
+func (r *reset) setMinLeaderEpochs(t topic, increment kafka.LeaderEpoch) {
 	for _, number := range r.partitions {
 		id := kafka.TopicIDPartition{ID: t.id, Topic: r.topic, Partition: number}
 		r.conn.epochs.Set(id, kafka.LeaderEpoch(t.partitions[number].LeaderEpoch)+increment)
@@ -168,7 +172,7 @@ func (r *reset) confirm(ctx context.Context, t topic) error {
 			return fmt.Errorf("broker %d: %w", id, err)
 		}
 	}
-	r.distrustBefore(t, 0)
+	r.setMinLeaderEpochs(t, 0)
 	return nil
 }
 

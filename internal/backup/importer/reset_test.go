@@ -66,13 +66,13 @@ func TestResetReachesAReplicaThatReturnsAfterTheRelease(t *testing.T) {
 	}
 }
 
-func TestOnlyAHeldAndFollowedTopicIsReset(t *testing.T) {
+func TestOnlyARestoringAndFollowedTopicIsReset(t *testing.T) {
 	t.Parallel()
 	c := connectTo(t, testnode.Start(t).Addr())
 	c.hold(1, 1, map[string]string{kafka.RestoreLeaderEpochKey: "40"}).Close()
 	c.load(0, 5)
 	if err := Reset(c.ctx, c.Cluster, partitionsOf("a", 1)); !errors.Is(err, ErrNotFollowed) {
-		t.Fatalf("a topic that is only held: %v", err)
+		t.Fatalf("a topic that is only restoring: %v", err)
 	}
 	check(t, c.Admin.AlterConfigs(c.ctx, client.TopicConfigs("a"), client.Set(kafka.RestoreFollowsKey, "source")))
 	check(t, Reset(c.ctx, c.Cluster, partitionsOf("a", 1)))

@@ -15,12 +15,13 @@ import (
 	"barnabas/internal/protocol/kafka"
 )
 
-// propagationTime is how long a broker may take to learn of a new topic. One that is missing for longer was deleted.
-const propagationTime = 20 * time.Second
+// propagationTimeout is how long a broker may take to learn of a new topic. One that is missing for longer was deleted.
+const propagationTimeout = 20 * time.Second
 
 var errDeleted = errors.New("the topic was deleted during the restore")
 
-// retryLocked has a queue wait for its leader after a failure, or ends the import.
+// retryLocked has a queue's leader looked up again after a failure. It ends the import instead if the failure is
+// permanent, or if the queue has been failing for longer than retryTimeout.
 func (i *Importer) retryLocked(q *queue, cause error) {
 	if q.failingSince.IsZero() {
 		q.failingSince = time.Now()
@@ -28,8 +29,8 @@ func (i *Importer) retryLocked(q *queue, cause error) {
 	switch failing := time.Since(q.failingSince); {
 	case !isTransient(cause):
 		i.fail(fmt.Errorf("partition %s: %w", q.id, cause))
-	case failing > i.patience:
-		i.fail(fmt.Errorf("partition %s has failed for %v: %w", q.id, i.patience, cause))
+	case failing > i.retryTimeout:
+		i.fail(fmt.Errorf("partition %s has failed for %v: %w", q.id, i.retryTimeout, cause))
 	default:
 		i.rerouteLocked(q)
 	}
@@ -74,13 +75,13 @@ func (i *Importer) assign(queues []*queue, topics map[string]topic, err error) (
 	for _, q := range queues {
 		failure := err
 		if failure == nil {
-			failure = q.follow(topics[q.id.Topic])
+			failure = q.updateLeader(topics[q.id.Topic])
 		}
 		if failure != nil {
 			i.retryLocked(q, failure)
 			continue
 		}
-		i.enlistLocked(q)
+		i.markReadyLocked(q)
 	}
 	for _, b := range i.brokers {
 		i.dispatchLocked(b)
@@ -114,21 +115,27 @@ func topicsOf(metadata *kmsg.MetadataResponse) map[string]topic {
 	return topics
 }
 
-// follow takes the leader from a topic's metadata. The first response of a leader fixes the topic's id.
-func (q *queue) follow(t topic) error {
+// updateLeader takes the queue's leader from a topic's metadata.
+//
+// Once a leader has responded, the import is bound to that topic id. Metadata with another id or without the topic
+// may come from a broker that has not yet learned of the topic, so it is retried for propagationTimeout. After that,
+// the topic counts as deleted.
+func (q *queue) updateLeader(t topic) error {
 	p := t.partitions[q.id.Partition]
 	replaced := t.id != q.topicID
+	importedTopicMissing := replaced && q.committed >= 0
 	switch {
 	case t.err != nil:
 		return t.err
-	case replaced && q.committed >= 0 && time.Since(q.failingSince) > propagationTime:
+	case importedTopicMissing && time.Since(q.failingSince) > propagationTimeout:
 		return errDeleted
-	case p == nil || (replaced && q.committed >= 0):
+	case p == nil || importedTopicMissing:
 		return kerr.UnknownTopicOrPartition
 	case p.Leader < 0:
 		return kerr.LeaderNotAvailable
 	case !replaced && kafka.LeaderEpoch(p.LeaderEpoch) < q.leaderEpoch:
-		// A deposed leader would report an old end, which looks like a loss.
+		// The metadata is outdated. A former leader would report an old log end, which would look like lost records
+		// (invariant 3).
 		return kerr.FencedLeaderEpoch
 	}
 	q.topicID = t.id

@@ -30,8 +30,8 @@ type broker struct {
 	inFlight int
 }
 
-// entry is the part of a request for one partition. Without batches it asks for the log end.
-type entry struct {
+// requestEntry is the part of a request for one partition. Without batches it asks for the log end.
+type requestEntry struct {
 	queue   *queue
 	topicID kafka.UUID
 	parts   [][]byte
@@ -47,11 +47,11 @@ func (i *Importer) activateLocked(q *queue) {
 		i.rerouteLocked(q)
 		return
 	}
-	i.dispatchLocked(i.enlistLocked(q))
+	i.dispatchLocked(i.markReadyLocked(q))
 }
 
-// enlistLocked lets a queue wait for a request to its leader.
-func (i *Importer) enlistLocked(q *queue) *broker {
+// markReadyLocked lets a queue wait for a request to its leader.
+func (i *Importer) markReadyLocked(q *queue) *broker {
 	b := i.brokers[q.leader]
 	if b == nil {
 		b = &broker{id: q.leader}
@@ -61,7 +61,8 @@ func (i *Importer) enlistLocked(q *queue) *broker {
 	return b
 }
 
-// dispatchLocked starts as many requests as a broker may have. What arrives meanwhile shares the next one.
+// dispatchLocked starts requests for a broker's ready queues, up to maxInFlight. Queues that become ready while that
+// many are in flight share the next request.
 func (i *Importer) dispatchLocked(b *broker) {
 	for len(b.ready) > 0 && b.inFlight < maxInFlight && i.running.Err() == nil {
 		entries := b.takeEntries()
@@ -70,15 +71,15 @@ func (i *Importer) dispatchLocked(b *broker) {
 	}
 }
 
-func (b *broker) takeEntries() []entry {
-	var entries []entry
+func (b *broker) takeEntries() []requestEntry {
+	var entries []requestEntry
 	space := requestBytes
 	for _, q := range b.ready[:min(len(b.ready), requestPartitions)] {
 		parts, size, end := q.peek(space)
 		if size > space && len(entries) > 0 {
 			break
 		}
-		entries = append(entries, entry{queue: q, topicID: q.topicID, parts: parts, from: q.committed, to: end})
+		entries = append(entries, requestEntry{queue: q, topicID: q.topicID, parts: parts, from: q.committed, to: end})
 		space -= size
 	}
 	b.ready = b.ready[len(entries):]
@@ -86,7 +87,7 @@ func (b *broker) takeEntries() []entry {
 }
 
 // send runs one request and takes in its result.
-func (i *Importer) send(b *broker, entries []entry) {
+func (i *Importer) send(b *broker, entries []requestEntry) {
 	response, err := i.cluster.Produce(i.running, b.id, requestOf(entries))
 	results := resultsOf(response)
 	i.mu.Lock()
@@ -96,7 +97,7 @@ func (i *Importer) send(b *broker, entries []entry) {
 		i.buffered -= e.queue.memory
 		failure := err
 		if failure == nil {
-			failure = e.conclude(results[partitionID{topic: e.topicID, partition: e.queue.id.Partition}])
+			failure = e.applyResult(results[partitionID{topic: e.topicID, partition: e.queue.id.Partition}])
 		}
 		i.buffered += e.queue.memory
 		if failure != nil {
@@ -111,11 +112,11 @@ func (i *Importer) send(b *broker, entries []entry) {
 	i.progress = make(chan struct{})
 }
 
-// continueLocked follows a success.
+// continueLocked makes a queue ready for its next request after a success, or idle if it has no more batches.
 func (i *Importer) continueLocked(q *queue) {
 	q.failingSince = time.Time{}
 	if q.hasWork() {
-		i.enlistLocked(q)
+		i.markReadyLocked(q)
 		return
 	}
 	q.active = false
@@ -123,7 +124,7 @@ func (i *Importer) continueLocked(q *queue) {
 }
 
 // requestOf names topics by their ids, so that no batch reaches a later topic of the same name.
-func requestOf(entries []entry) *kmsg.ProduceRequest {
+func requestOf(entries []requestEntry) *kmsg.ProduceRequest {
 	request := kmsg.NewPtrProduceRequest()
 	request.Acks = -1
 	request.TimeoutMillis = int32(replicationTimeout.Milliseconds())
@@ -167,8 +168,12 @@ func resultsOf(response *kmsg.ProduceResponse) map[partitionID]*kmsg.ProduceResp
 
 var errNoImport = errors.New("the broker does not serve imports, as Apache Kafka and Barnabas 0.3 do not; move the partition's leadership to another broker")
 
-// conclude commits what the leader's result proves. The caller holds Importer.mu.
-func (e *entry) conclude(result *kmsg.ProduceResponseTopicPartition) error {
+// applyResult updates the queue from the leader's response. The caller holds Importer.mu.
+//
+// If the request had no batches, or its batches did not begin at the log end (OFFSET_OUT_OF_RANGE), the response has
+// the committed end in the place of the base offset. So a request that is repeated after a lost response appends
+// nothing twice, and tells the importer where to continue.
+func (e *requestEntry) applyResult(result *kmsg.ProduceResponseTopicPartition) error {
 	if result == nil {
 		return errNoImport // its version of Produce has no topic ids
 	}
@@ -181,7 +186,7 @@ func (e *entry) conclude(result *kmsg.ProduceResponseTopicPartition) error {
 	case code == kafka.ErrNone, code == kafka.ErrInvalidRecord && result.ErrorMessage == nil:
 		return errNoImport // it took the request for an ordinary one
 	case code == kafka.ErrPolicyViolation:
-		return ErrNotHeld
+		return ErrNotRestoring
 	}
 	return adminconn.ResponseError(result.ErrorCode, result.ErrorMessage)
 }

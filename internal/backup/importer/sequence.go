@@ -24,14 +24,15 @@ const (
 	maxCoveredAtEnd = 100
 )
 
-// sequence is the end of the batches of a partition so far. Its last batch and the gap after that are
-// held back until the whole gap is known. So a gap gets as few empty batches as can cover it, and a
-// segment never has two of them between records, which kafka-go cannot parse.
+// sequence is the end of the batches of a partition so far. Its last batch and the gap after that stay pending until
+// the whole gap is known. So a gap gets as few fillers as can span it, and a segment never has two of them between
+// records, which kafka-go cannot parse.
 type sequence struct {
-	// emitted is the end of the batches that are not held back, and next the end of all offsets.
+	// emitted is the end of the batches that are not pending, and next the end of all offsets.
 	emitted, next kafka.Offset
-	// timestamp is that of fillers. A broker rolls and expires segments by the timestamps of their
-	// batches. That of the batch before never leads a search by time to a filler.
+	// timestamp is the timestamp for fillers. They need one, because a broker rolls and expires segments by the
+	// timestamps of their batches. It is the largest timestamp of the batch before, so that a search by time finds
+	// that batch first, and never a filler.
 	timestamp kafka.TimestampMs
 	// last is the batch that begins at emitted, or nil.
 	last record.Batch
@@ -42,10 +43,12 @@ func sequenceAt(end kafka.Offset) sequence {
 	return sequence{emitted: end, next: end, timestamp: kafka.NoTimestamp}
 }
 
-// emit appends all that is held back. The last batch covers a gap of up to mostCovered offsets, and empty
-// batches cover any other.
+// emit appends all that is pending to out. The last batch covers a gap of up to mostCovered offsets, and any other
+// gap gets fillers.
 func (s *sequence) emit(out []byte, mostCovered kafka.Offset) []byte {
-	if s.last != nil && s.next-s.last.NextOffset() <= mostCovered && s.next-s.emitted <= math.MaxInt32 {
+	lastCoversGap := s.last != nil && s.next-s.last.NextOffset() <= mostCovered
+	offsetDeltaFits := s.next-s.emitted <= math.MaxInt32
+	if lastCoversGap && offsetDeltaFits {
 		return s.emitLast(out, s.next)
 	}
 	if s.last != nil {
@@ -72,7 +75,8 @@ func (s *sequence) emitLast(out []byte, end kafka.Offset) []byte {
 	return out
 }
 
-// take continues the sequence with about requestBytes of the entries, and returns the others.
+// take continues the sequence with about requestBytes of the entries, which are batches or messages of an older
+// format. It returns the batches that are ready to be queued, and the entries that it has not taken.
 func (s *sequence) take(entries []byte) (out, rest []byte, err error) {
 	size := min(len(s.last)+len(entries), requestBytes)
 	out = make([]byte, 0, size+size/16+record.HeaderSize)
@@ -121,7 +125,9 @@ func (s *sequence) add(out []byte, h *record.Header, entry []byte) ([]byte, erro
 		}
 	}
 	if s.emitted == 0 && s.last == nil {
-		// The first filler gives the first segment its age. The largest timestamp must be that of a record.
+		// A filler at the start of the log has no batch before it, but its timestamp gives the first segment its age.
+		// It gets one just below that of the first batch, so that the segment's largest timestamp is that of a
+		// record.
 		s.timestamp = max(batch.MaxTimestamp()-1, kafka.NoTimestamp)
 	}
 	if err := s.skipTo(batch.BaseOffset()); err != nil {

@@ -12,9 +12,9 @@ import (
 	"barnabas/internal/remotelog/bucket"
 )
 
-// ReadBatches downloads the log of a segment and passes each batch to take, which must not keep it.
+// ReadBatches downloads the log of a segment and passes each batch to visit, which must not keep it.
 // A wrong CRC, length or offset is a bucket.ErrDamaged that names the object.
-func ReadBatches(ctx context.Context, b *bucket.Bucket, m *bucket.Manifest, take func(record.Header, []byte)) (err error) {
+func ReadBatches(ctx context.Context, b *bucket.Bucket, m *bucket.Manifest, visit func(record.Header, []byte)) (err error) {
 	size := int(m.Segment.Size)
 	if size == 0 {
 		return nil
@@ -53,7 +53,7 @@ func ReadBatches(ctx context.Context, b *bucket.Bucket, m *bucket.Manifest, take
 			return damaged(fmt.Errorf("its offsets %d to %d are not within %d to %d", header.BaseOffset, header.LastOffset(), next, m.Segment.Last))
 		}
 		next = header.NextOffset()
-		take(header, batch.Bytes())
+		visit(header, batch.Bytes())
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 // NewCluster returns the Cluster of an admin client that was opened with the shared properties.
 func NewCluster(admin *client.Admin, conn *adminconn.Conn, shared client.Properties) *Cluster {
 	// The admin client has warned about the properties already, and callers report failures themselves.
-	quiet := client.Logger(slog.New(slog.DiscardHandler))
+	discardLogs := client.Logger(slog.New(slog.DiscardHandler))
 	merged := func(own client.Properties) client.Properties {
 		all := maps.Clone(shared)
 		for _, key := range []string{"group.id", "transactional.id", "key.serializer", "value.serializer", "key.deserializer", "value.deserializer"} {
@@ -25,10 +25,10 @@ func NewCluster(admin *client.Admin, conn *adminconn.Conn, shared client.Propert
 		Conn:       conn,
 		Properties: merged,
 		NewConsumer: func(own client.Properties, more ...client.Option) (*client.Consumer, error) {
-			return client.NewConsumer(merged(own), append(more, quiet)...)
+			return client.NewConsumer(merged(own), append(more, discardLogs)...)
 		},
 		NewProducer: func(own client.Properties, more ...client.Option) (*client.Producer, error) {
-			return client.NewProducer(merged(own), append(more, quiet)...)
+			return client.NewProducer(merged(own), append(more, discardLogs)...)
 		},
 	}
 }

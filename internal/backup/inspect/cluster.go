@@ -111,7 +111,7 @@ type Config struct {
 // Tiered reports whether the topic has remote storage.
 func (c Config) Tiered() bool { return IsTrue(c.Effective["remote.storage.enable"]) }
 
-// FollowedTopic returns the id of the source's topic, if this is a held topic of a standby.
+// FollowedTopic returns the id of the source's topic, if a standby is restoring into this topic.
 func (c Config) FollowedTopic() (source kafka.UUID, followed bool) {
 	source, err := kafka.ParseUUID(c.Own[kafka.RestoreFollowsKey])
 	return source, err == nil && IsTrue(c.Own[kafka.RestoreInProgressKey])

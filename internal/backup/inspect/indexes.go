@@ -29,8 +29,9 @@ type SegmentEnd struct {
 // IsUnusable reports whether an error is about the content or the absence of an object, and is not
 // a failure of the store.
 func IsUnusable(err error) bool {
-	return errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, objectstore.ErrTruncated) ||
-		errors.Is(err, bucket.ErrDamaged) || errors.Is(err, bucket.ErrUnsupported)
+	missingOrShort := errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, objectstore.ErrTruncated)
+	undecodable := errors.Is(err, bucket.ErrDamaged) || errors.Is(err, bucket.ErrUnsupported)
+	return missingOrShort || undecodable
 }
 
 // DecodeIndexes decodes the last three indexes of a segment. An error is a bucket.ErrDamaged.

@@ -73,7 +73,8 @@ type leader struct {
 	positions map[kafka.TopicPartition]*Position
 }
 
-// groupByLeader puts an error into result for each partition, which lasts if no leader has it.
+// groupByLeader returns the leaders of the partitions. It also puts an error into result for each partition. The
+// caller replaces the errors of those that have a leader, so the others keep theirs: deleted, or without a leader.
 func (c *Cluster) groupByLeader(ctx context.Context, partitions []kafka.TopicIDPartition, result map[kafka.TopicIDPartition]Position) ([]*leader, error) {
 	names := map[string]bool{}
 	for _, p := range partitions {
@@ -198,8 +199,10 @@ func (l *leader) readEpochs(ctx context.Context) error {
 
 // prependEpoch adds an epoch that ends at an offset, and reports whether there can be an earlier one.
 func (p *Position) prependEpoch(epoch kafka.LeaderEpoch, end kafka.Offset) bool {
+	undefined := epoch < 0 || end < 0
+	beforeLogStart := len(p.Epochs) > 0 && end <= p.LogStart
 	switch {
-	case epoch < 0 || end < 0 || (len(p.Epochs) > 0 && end <= p.LogStart):
+	case undefined || beforeLogStart:
 		return false
 	case len(p.Epochs) > 1 && end == p.Epochs[1].Start:
 		// Below its first epoch, a leader repeats the requested epoch with the start of the first.

@@ -39,9 +39,9 @@ func (c *Cluster) Ranges(ctx context.Context, t Topic) (map[client.TopicPartitio
 	return ranges, nil
 }
 
-// Read passes the committed records of some ranges to take, in order within each partition. It fails
+// Read passes the committed records of some ranges to visit, in order within each partition. It fails
 // if a range is no longer in the log, or if nothing arrives for default.api.timeout.ms.
-func (c *Cluster) Read(ctx context.Context, ranges map[client.TopicPartition]Range, take func(*client.Record) error) (err error) {
+func (c *Cluster) Read(ctx context.Context, ranges map[client.TopicPartition]Range, visit func(*client.Record) error) (err error) {
 	ranges = maps.Clone(ranges)
 	maps.DeleteFunc(ranges, func(_ client.TopicPartition, r Range) bool { return r.Start >= r.End })
 	if len(ranges) == 0 {
@@ -62,7 +62,7 @@ func (c *Cluster) Read(ctx context.Context, ranges map[client.TopicPartition]Ran
 		}
 	}
 	for len(ranges) > 0 {
-		if err := c.poll(ctx, consumer, ranges, take); err != nil {
+		if err := c.poll(ctx, consumer, ranges, visit); err != nil {
 			return err
 		}
 	}
@@ -70,7 +70,7 @@ func (c *Cluster) Read(ctx context.Context, ranges map[client.TopicPartition]Ran
 }
 
 // poll removes the ranges that it completes.
-func (c *Cluster) poll(ctx context.Context, consumer *client.Consumer, ranges map[client.TopicPartition]Range, take func(*client.Record) error) error {
+func (c *Cluster) poll(ctx context.Context, consumer *client.Consumer, ranges map[client.TopicPartition]Range, visit func(*client.Record) error) error {
 	limited, cancel := context.WithTimeout(ctx, c.Conn.Timeout)
 	defer cancel()
 	records, err := consumer.Poll(limited)
@@ -85,7 +85,7 @@ func (c *Cluster) poll(ctx context.Context, consumer *client.Consumer, ranges ma
 			if r.Offset >= ranges[p].End {
 				break
 			}
-			if err := take(r); err != nil {
+			if err := visit(r); err != nil {
 				return err
 			}
 		}

@@ -45,8 +45,9 @@ func Reach(ctx context.Context, b *bucket.Bucket) error {
 	return err
 }
 
-// CheckStore checks that the cluster's uploads are in a bucket, or if it has none, its marker.
-// It brings the catalog up to date. A cluster without tiered storage has no store, so any is right.
+// CheckStore checks that a bucket is the one that the cluster uses. It looks for some of the cluster's remote
+// segments in the bucket, or for the cluster's marker if there are no such segments. A cluster without tiered storage
+// has no store, so any bucket passes. CheckStore also brings the catalog up to date.
 func (c *Cluster) CheckStore(ctx context.Context, b *bucket.Bucket, brokers Brokers, segments *Catalog) error {
 	if err := Reach(ctx, b); err != nil {
 		return err
@@ -83,8 +84,9 @@ type sample struct {
 	needed   func(n int) int
 }
 
-// sampleUploads returns the newest uploads, which an outdated copy of the store lacks, and some of all
-// ages, which a store lacks that a broker has used by mistake. Metadata that cannot be read has no effect.
+// sampleUploads returns two samples, for two kinds of wrong store. An outdated copy of the store lacks the newest
+// uploads. A store that one broker has used by mistake may have some of the newest, but lacks most of a sample of all
+// ages. Records of the catalog that cannot be read have no effect.
 func sampleUploads(segments *Catalog) []sample {
 	type upload struct {
 		partition int
@@ -115,7 +117,8 @@ func sampleUploads(segments *Catalog) []sample {
 	return []sample{newest, spread}
 }
 
-// lookFor counts the segments that a bucket has, and returns those that it lacks and should still have.
+// lookFor counts the segments that a bucket has, and returns those that it lacks. A broker may have deleted a segment
+// since the catalog was read, so a segment is returned only if it is still finished after the catalog is read again.
 func (c *Cluster) lookFor(ctx context.Context, b *bucket.Bucket, wanted []remotelog.Segment, segments *Catalog) (found int, missing []remotelog.Segment, err error) {
 	for _, s := range wanted {
 		switch _, err := b.Manifest(ctx, s); {

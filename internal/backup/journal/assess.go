@@ -59,9 +59,9 @@ type assessment struct {
 	inconsistent bool
 }
 
-// stretch is consecutive runs of a copy. first and last count the packs without an index that precede its
-// first and its last run.
-type stretch struct {
+// consecutiveRuns is runs of one copy that follow each other without a hole. first and last count the packs without
+// an index that precede its first and its last run, so they are indexes into assessor.unindexed.
+type consecutiveRuns struct {
 	storedRange
 	first, last int
 }
@@ -70,31 +70,34 @@ type stretch struct {
 type assessor struct {
 	assessment
 	objects *objects
-	// stretches has the runs of the packs whose indexes can be read, and unindexed the other packs.
-	stretches map[state.CopyID][]stretch
-	unindexed []damagedPack
-	gaps      []Gap
-	patched   map[state.CopyID][]state.Piece
+	// consecutive has the runs of the packs whose indexes can be read, and unindexed the other packs.
+	consecutive map[state.CopyID][]consecutiveRuns
+	unindexed   []damagedPack
+	gaps        []Gap
+	patched     map[state.CopyID][]state.Piece
 }
 
-// assess reads the index of each pack of a span, and the batches of those that are marked or that deep selects.
-// A pack whose index is lost held what the span's ranges have and the other packs do not.
-func (o *objects) assess(ctx context.Context, c *contents, deep func(pack) bool) (assessment, error) {
-	a := assessor{objects: o, stretches: map[state.CopyID][]stretch{}, patched: map[state.CopyID][]state.Piece{}}
+// assess finds the damaged packs of a span, and the offsets that they contained. It reads the index of each pack, and
+// also the batches of the packs that are marked or that readsBatches selects.
+//
+// If a pack's index is lost, its offsets are found by elimination: they are those of the span's ranges that no other
+// pack has.
+func (o *objects) assess(ctx context.Context, c *contents, readsBatches func(pack) bool) (assessment, error) {
+	a := assessor{objects: o, consecutive: map[state.CopyID][]consecutiveRuns{}, patched: map[state.CopyID][]state.Piece{}}
 	packs := c.allPacks()
 	width := smallRequests
-	if slices.ContainsFunc(packs, deep) {
+	if slices.ContainsFunc(packs, readsBatches) {
 		width = packRequests
 	}
 	buffers := make([][]byte, width)
 	check := func(ctx context.Context, i int) (salvaged, error) {
-		if deep(packs[i]) || packs[i].Damaged {
+		if readsBatches(packs[i]) || packs[i].Damaged {
 			return o.checkBatches(ctx, packs[i], &buffers[i%width])
 		}
 		return o.salvage(ctx, packs[i], noRuns, &buffers[i%width])
 	}
 	seen := 0
-	for s, err := range ahead(ctx, len(packs), width, check) {
+	for s, err := range parallelInOrder(ctx, len(packs), width, check) {
 		if err != nil {
 			return assessment{}, err
 		}
@@ -135,15 +138,15 @@ func (a *assessor) addPack(s salvaged) {
 		a.gaps = append(a.gaps, Gap{Loss: l, Bytes: r.Bytes, crc: r.CRC, hasCRC: true})
 	}
 	for _, r := range s.indexed {
-		list := a.stretches[r.CopyID]
+		list := a.consecutive[r.CopyID]
 		if len(list) == 0 || list[len(list)-1].To != r.From {
-			list = append(list, stretch{storedRange: storedRange{Piece: r.Piece}, first: len(a.unindexed)})
+			list = append(list, consecutiveRuns{storedRange: storedRange{Piece: r.Piece}, first: len(a.unindexed)})
 		}
 		last := &list[len(list)-1]
 		last.To = r.To
 		last.Bytes += r.Bytes
 		last.last = len(a.unindexed)
-		a.stretches[r.CopyID] = list
+		a.consecutive[r.CopyID] = list
 	}
 }
 
@@ -164,7 +167,7 @@ func (a *assessor) compare(c *contents) {
 		return
 	}
 	var actual contents
-	for _, list := range a.stretches {
+	for _, list := range a.consecutive {
 		for _, s := range list {
 			actual.Ranges = append(actual.Ranges, s.storedRange)
 		}
@@ -175,7 +178,7 @@ func (a *assessor) compare(c *contents) {
 func (a *assessor) findHoles(c *contents, r storedRange) {
 	var found []state.Piece
 	unaccounted := r.Bytes
-	for _, s := range a.stretches[r.CopyID] {
+	for _, s := range a.consecutive[r.CopyID] {
 		if s.Overlaps(r.Piece) {
 			found = append(found, s.Piece)
 			unaccounted -= s.Bytes
@@ -186,7 +189,7 @@ func (a *assessor) findHoles(c *contents, r storedRange) {
 		unaccounted = -1
 	}
 	for _, hole := range holes {
-		l, explained := a.objects.explain(hole, a.unindexedAround(hole))
+		l, explained := a.objects.lossOf(hole, a.unindexedAround(hole))
 		if explained {
 			a.gaps = append(a.gaps, Gap{Loss: l, Bytes: unaccounted})
 		} else {
@@ -198,7 +201,7 @@ func (a *assessor) findHoles(c *contents, r storedRange) {
 // unindexedAround returns the packs without an index that are between the runs before and after a hole.
 func (a *assessor) unindexedAround(hole state.Piece) []damagedPack {
 	first := 0
-	for _, s := range a.stretches[hole.CopyID] {
+	for _, s := range a.consecutive[hole.CopyID] {
 		if s.From >= hole.To {
 			return a.unindexed[first:s.first]
 		}
@@ -207,8 +210,8 @@ func (a *assessor) unindexedAround(hole state.Piece) []damagedPack {
 	return a.unindexed[first:]
 }
 
-// dropExpired returns the parts of a span's gaps that a kept point may need. By invariant 3, those of an old
-// span are the ones that the horizon needs.
+// dropExpired returns the parts of a span's gaps that a kept point may need. For an old span, those are the parts
+// that the horizon needs (invariant 3). For a newer span, all gaps are returned.
 func (o *objects) dropExpired(ctx context.Context, v *view, s Span, gaps []Gap) (needed []Gap, err error) {
 	horizon := v.horizon().Number
 	if s.Last > horizon || len(gaps) == 0 {
@@ -234,8 +237,9 @@ func (o *objects) dropExpired(ctx context.Context, v *view, s Span, gaps []Gap) 
 type Damage struct {
 	// Object is its key.
 	Object string
-	// Repaired has its damaged offsets that have been copied again, and Lost the others that a kept point may need. If it
-	// has lost its index, and so have its neighbors, they include offsets that those may have held.
+	// Repaired has the pack's damaged offsets that a patch has, and Lost the others that a kept point may need. If
+	// neighboring packs have all lost their indexes, it is unknown which had which offsets, and each is given them
+	// all.
 	Repaired, Lost []state.Piece
 
 	cause error

@@ -121,9 +121,10 @@ func (t table[K, V]) applyTo(m map[K]V) {
 	}
 }
 
-// matter reports whether the changes that lead to s deserve a point. Those of the partitions of a
-// Followed topic do not, because consumers commit the same offsets again and again in an idle cluster.
-func (c changes) matter(s *state.State) bool {
+// needPoint reports whether the changes that lead to s are a reason to write a point. Changes to the partitions of a
+// Followed topic, which is __consumer_offsets, are none. Consumers commit the same offsets again and again, so that
+// topic grows even in an idle cluster, and every round would write a point.
+func (c changes) needPoint(s *state.State) bool {
 	for _, r := range c.Partitions.Set {
 		if s.Topics[r.Key.Topic].Kind != state.Followed {
 			return true

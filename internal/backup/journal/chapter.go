@@ -24,7 +24,8 @@ type Chapter struct {
 	// Complete is set if one of its points lacks nothing.
 	Complete bool `json:"complete,omitempty"`
 
-	// unfolded takes the place of the reference while the entries exist.
+	// unfolded is set instead of the reference if the chapter is not folded, so that its entries are still objects of
+	// their own.
 	unfolded []storedEntry
 }
 
@@ -50,7 +51,7 @@ func (x *chapterIndex) check() error {
 	return nil
 }
 
-// describeChapter sums up entries. The result has no points if they have none.
+// describeChapter returns the unfolded chapter with these entries. Its Points is 0 if none of them makes a point.
 func describeChapter(entries []storedEntry) Chapter {
 	c := Chapter{unfolded: entries}
 	for _, h := range headersOf(entries) {
@@ -117,7 +118,7 @@ func (o *objects) rawEntries(ctx context.Context, c Chapter, last int64) iter.Se
 		return o.foldedEntries(ctx, c, last)
 	}
 	entries := entriesUpTo(c.unfolded, last)
-	return ahead(ctx, len(entries), smallRequests, func(ctx context.Context, i int) (rawEntry, error) {
+	return parallelInOrder(ctx, len(entries), smallRequests, func(ctx context.Context, i int) (rawEntry, error) {
 		name := entryName(entries[i].Number)
 		data, err := o.get(ctx, name)
 		if err == nil && checksum(data) != entries[i].CRC {

@@ -12,7 +12,7 @@ import (
 	"barnabas/internal/protocol/kafka"
 )
 
-// contents is the stored batches of an entry or a span.
+// contents lists the packs of an entry or a span, with the offsets and the aborted transactions that they have.
 type contents struct {
 	// Packs are in an order in which the runs of each copy ascend.
 	Packs []pack `json:"packs,omitempty"`
@@ -21,18 +21,19 @@ type contents struct {
 	Aborted []abort       `json:"aborted,omitempty"`
 	// Patches are packs with offsets of damaged packs that were copied again. They are in no order. Only a span has any.
 	Patches []pack `json:"patches,omitempty"`
-	// Estimated is set if a span was trimmed around a damaged pack. That pack may have runs outside the
-	// ranges, whose bytes are not exact.
+	// Estimated is set if the span was trimmed while one of its packs could not be read. That pack stays whole, so it
+	// may have runs outside the ranges, and the Bytes of the ranges are estimates.
 	Estimated bool `json:"estimated,omitempty"`
 
-	// lastRange has the place of each copy's last range, while ranges are added.
+	// lastRange has the index in Ranges of each copy's last range. Only addRange uses it.
 	lastRange map[state.CopyID]int
 }
 
 type pack struct {
 	reference
 	Topics topicFilter `json:"topics"`
-	// Damaged is set if it was missing or damaged when it was last read. Readers still try it (invariant 7).
+	// Damaged is the mark, which the editor sets when it finds the pack missing or damaged. Only Examine clears it.
+	// Readers still try a marked pack (invariant 7).
 	Damaged bool `json:"damaged,omitempty"`
 }
 
@@ -132,7 +133,8 @@ type spanDocument struct {
 	contents
 }
 
-// contentsOf returns the contents of a span, which the caller must not change.
+// contentsOf returns the contents of a span. Those of a chapter that is not folded belong to the view, and the caller
+// must not change them.
 func (o *objects) contentsOf(ctx context.Context, s Span) (*contents, error) {
 	if s.unfolded != nil {
 		return s.unfolded, nil
@@ -142,8 +144,8 @@ func (o *objects) contentsOf(ctx context.Context, s Span) (*contents, error) {
 	return &d.contents, err
 }
 
-// topicFilter is a set of topics that may report members that it does not have. It lets the reader of
-// a topic skip packs and spans.
+// topicFilter is a set of topics with false positives: a Bloom filter with one hash function. It lets the reader of a
+// topic skip packs and spans.
 type topicFilter [32]byte
 
 func (f *topicFilter) add(topic state.ID) {

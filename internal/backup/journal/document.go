@@ -130,6 +130,9 @@ func (r reference) checkIn(dir string) error {
 }
 
 // write stores a body and its index as one object.
+//
+// The store checks each upload by its Content-MD5. If an S3 store confirms the CRC-32C of a first upload, as Amazon
+// S3 and MinIO do, PreferCRC lets later objects carry only that, which saves CPU time.
 func (o *objects) write(ctx context.Context, name string, body objectstore.Body, index document) (reference, error) {
 	data, err := encode(index)
 	if err != nil {
@@ -140,7 +143,8 @@ func (o *objects) write(ctx context.Context, name string, body objectstore.Body,
 	return r, o.put(ctx, name, body, objectstore.PutOptions{PreferCRC: true})
 }
 
-// smallObject is the size up to which a second request costs more than bytes that are not needed.
+// smallObject is the size up to which an object is downloaded whole, because a second request would cost more than
+// the bytes that are not needed.
 const smallObject = 64 << 10
 
 // readIndex decodes the index of an object. If the object is small, it also returns the body.

@@ -11,12 +11,13 @@ import (
 	"barnabas/internal/objectstore"
 )
 
-// Editor folds, rewrites and deletes the objects of a Writer's journal, without changing what a kept point
-// restores. It runs beside the writer, and delays a Commit by at most one entry. Each change takes
-// effect through an entry. After an error, a later Sweep deletes what is left over.
+// Editor folds, rewrites and deletes the objects of a Writer's journal, without changing what a kept point restores.
+// It runs beside the writer, and delays a Commit by at most one entry. Each change uploads its new objects, takes
+// effect with one entry, and then deletes the objects that it has replaced. After an error or a crash between those
+// steps, a later Sweep deletes what is left over.
 type Editor struct {
 	w *Writer
-	// needs is what the point needsOf needs.
+	// needs caches what the horizon needs, and needsOf is the number of the point for which it was computed.
 	needs   state.Needs
 	needsOf int64
 }
@@ -37,7 +38,7 @@ type Progress struct {
 	Open Chapter
 }
 
-// Progress sends no request.
+// Progress returns the state of the newest entries. It sends no request.
 func (e *Editor) Progress() Progress {
 	w := e.w
 	w.mu.Lock()
@@ -46,10 +47,11 @@ func (e *Editor) Progress() Progress {
 		return Progress{}
 	}
 	ended := len(w.view.unfolded) - 1
-	return Progress{Wrote: w.wrote, Foldable: ended, Open: describeChapter(w.view.unfolded[ended].entries)}
+	return Progress{Wrote: w.lastAppended, Foldable: ended, Open: describeChapter(w.view.unfolded[ended].entries)}
 }
 
-// snapshot returns a view without a state. The ranges of its open chapter must not be read.
+// snapshot returns a copy of the writer's view, without the state. The caller must not read the ranges of the open
+// chapter, because each commit extends them in place.
 func (e *Editor) snapshot() *view {
 	e.w.mu.Lock()
 	defer e.w.mu.Unlock()
@@ -77,18 +79,19 @@ func (e *Editor) newName(dir string) string {
 	return newName(dir, e.w.nextLocked())
 }
 
-// draft returns a catalog that may be changed. Only the editor replaces the catalog, so it stays current.
-func (e *Editor) draft() *catalog {
+// copyCatalog returns a copy of the catalog for the caller to change and publish. Only the editor replaces the
+// catalog, so the copy cannot become outdated meanwhile.
+func (e *Editor) copyCatalog() *catalog {
 	v := e.snapshot()
 	return &catalog{Horizon: v.horizon(), Chapters: slices.Clone(v.catalog.Chapters), Spans: slices.Clone(v.catalog.Spans)}
 }
 
-// append appends an entry that is no point.
+// append appends an entry that makes no point. fill sets what the entry changes.
 func (e *Editor) append(ctx context.Context, fill func(*entry)) error {
-	if err := e.w.takeTurn(ctx); err != nil {
+	if err := e.w.lockAppend(ctx); err != nil {
 		return err
 	}
-	defer e.w.endTurn()
+	defer e.w.unlockAppend()
 	if e.w.view.newest.number == 0 {
 		return ErrNoBackup
 	}
@@ -110,8 +113,9 @@ func (e *Editor) EndChapter(ctx context.Context) error {
 	return e.append(ctx, func(next *entry) { next.Full = true })
 }
 
-// Fold replaces the entries of the oldest chapter that has ended by an object with its points and a
-// span, and merges its small packs. If one of them is damaged, it keeps and marks that one, and returns its error at the end.
+// Fold replaces the entries of the oldest chapter that has ended by an object with its points and a span, and merges
+// its small packs. It does nothing if no chapter has ended. If a pack that it would merge is damaged, Fold keeps and
+// marks that pack, finishes its work, and then returns the pack's ErrDamaged.
 func (e *Editor) Fold(ctx context.Context) error {
 	v := e.snapshot()
 	if len(v.unfolded) < 2 {
@@ -119,7 +123,7 @@ func (e *Editor) Fold(ctx context.Context) error {
 	}
 	oldest := v.unfolded[0]
 	chapter := describeChapter(oldest.entries)
-	c := e.draft()
+	c := e.copyCatalog()
 	if chapter.Points > 0 && chapter.Last >= c.Horizon.Number {
 		folded, err := e.writeChapter(ctx, chapter)
 		if err != nil {
@@ -161,19 +165,21 @@ func (e *Editor) writeChapter(ctx context.Context, c Chapter) (_ Chapter, err er
 	return c, err
 }
 
-// writeSpan stores contents as a span with the entries and the mark of like. It returns none if they have no pack.
-func (e *Editor) writeSpan(ctx context.Context, c *contents, like Span) (_ []Span, err error) {
+// writeSpan stores contents as a span that has the First, Last and Wasted of template. It returns that one span, or
+// none if the contents have no pack.
+func (e *Editor) writeSpan(ctx context.Context, c *contents, template Span) (_ []Span, err error) {
 	if len(c.Packs) == 0 {
 		return nil, nil
 	}
-	s := c.describe(like.First, like.Last)
-	s.Wasted = like.Wasted
+	s := c.describe(template.First, template.Last)
+	s.Wasted = template.Wasted
 	s.reference, err = e.w.objects.write(ctx, e.newName(spansDir), nil, &spanDocument{contents: c.sorted()})
 	return []Span{s}, err
 }
 
-// deleteEntries deletes the entries up to a number. It lists them, because invariant 2 also covers
-// those that a crash has left.
+// deleteEntries deletes the entries up to a number, one at a time and in ascending order (invariant 2). It takes the
+// numbers from a listing and not from the view, because a crash during an earlier fold may have left older entries,
+// and those must be deleted first.
 func (e *Editor) deleteEntries(ctx context.Context, last int64) error {
 	numbers, err := e.w.objects.entryNumbers(ctx)
 	if err != nil {
@@ -190,9 +196,10 @@ func (e *Editor) deleteEntries(ctx context.Context, last int64) error {
 	return nil
 }
 
-// Expire gives up the points before a kept one, which becomes the horizon.
+// Expire makes a kept point the horizon, so that the points before it can no longer be restored. It deletes the
+// folded chapters that end before that point. The batches of the expired points stay until Trim removes them.
 func (e *Editor) Expire(ctx context.Context, horizon state.Header) error {
-	c := e.draft()
+	c := e.copyCatalog()
 	if horizon.Number < c.Horizon.Number {
 		return fmt.Errorf("BUG: the horizon moves back from %d to %d", c.Horizon.Number, horizon.Number)
 	}
@@ -211,7 +218,7 @@ func (e *Editor) MarkWasted(ctx context.Context, spans []Span, now time.Time) er
 	for _, s := range spans {
 		marked[s.Name] = true
 	}
-	c := e.draft()
+	c := e.copyCatalog()
 	for i, s := range c.Spans {
 		if marked[s.Name] {
 			c.Spans[i].Wasted = now

@@ -111,7 +111,7 @@ func TestSweepSparesWhatCanStillBeNamed(t *testing.T) {
 	b.Append(id, journaltest.Plain)
 	b.ok(b.Flush(t.Context(), b.writer))
 	b.before(memstore.Head, "entries/", func() memstore.Fault {
-		b.ok(b.rival().editor.Sweep(t.Context())) // It has written nothing.
+		b.ok(b.secondInstance().editor.Sweep(t.Context())) // It has written nothing.
 		return memstore.Fault{}
 	})
 	b.round()
@@ -151,10 +151,10 @@ func TestStaleWriterDoesNotSweepAnotherJournal(t *testing.T) {
 	for _, key := range b.store.Keys() {
 		b.store.Remove(key)
 	}
-	successor := b.rival()
+	successor := b.secondInstance()
 	successor.Append(successor.CreateTopic("orders", 1)[0], journaltest.Plain)
 	successor.round()
-	wantError(t, b.editor.Sweep(t.Context()), journal.ErrRival, "has been deleted or replaced")
+	wantError(t, b.editor.Sweep(t.Context()), journal.ErrOtherWriter, "has been deleted or replaced")
 	successor.check()
 }
 

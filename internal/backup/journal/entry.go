@@ -15,14 +15,16 @@ type entry struct {
 	ID     state.ID `json:"id"`
 	Parent state.ID `json:"parent,omitzero"`
 	Backup state.ID `json:"backup"`
-	// Folded is the newest entry that a reader no longer needs.
+	// Folded is the number of the newest entry that has been folded. A reader applies only the entries after it.
 	Folded int64 `json:"folded"`
 	// Full begins a chapter. Changes then apply to an empty state.
 	Full bool `json:"full,omitempty"`
-	// Point is the entry's restore point. A full entry that is none repeats the newest.
+	// Point is the header of the entry's restore point. A full entry that makes no point repeats the header of the
+	// newest point, because the entry that made that point may be folded. See ownPoint.
 	Point   *state.Header `json:"point,omitempty"`
 	Changes changes       `json:"changes,omitzero"`
-	// Catalog replaces the catalog. The newest entry that has one is never folded, because only such an entry folds.
+	// Catalog, if set, replaces the catalog. A reader always finds the current catalog among the entries that are not
+	// folded, because the entry that records a fold has a catalog itself.
 	Catalog *catalog `json:"catalog,omitempty"`
 	contents
 }
@@ -45,7 +47,9 @@ func (e *entry) advance(s *state.State) *state.State {
 }
 
 func (e *entry) check() error {
-	if e.Folded < 0 || e.Folded >= e.Number || (e.Full && e.Point == nil) {
+	validFolded := e.Folded >= 0 && e.Folded < e.Number
+	fullWithoutHeader := e.Full && e.Point == nil
+	if !validFolded || fullWithoutHeader {
 		return fmt.Errorf("entry %d is invalid", e.Number)
 	}
 	if e.Catalog == nil {
@@ -54,7 +58,7 @@ func (e *entry) check() error {
 	return errors.Join(e.contents.check(), e.Catalog.check())
 }
 
-// catalog names what has been folded. It is never changed in place.
+// catalog lists the folded chapters and the spans, in ascending order. It is never changed in place.
 type catalog struct {
 	// Horizon is the oldest point that is kept.
 	Horizon  state.Header `json:"horizon"`
@@ -82,7 +86,7 @@ type Span struct {
 	// First and Last are the numbers of the first entry and of the last point.
 	First int64 `json:"first"`
 	Last  int64 `json:"last"`
-	// Packs counts the packs, Bytes is their size, and Lowest is the lowest number in their names.
+	// Packs counts the packs, Bytes is their size, and Lowest is the lowest entry number in their names.
 	Packs  int         `json:"packs"`
 	Bytes  int64       `json:"bytes"`
 	Lowest int64       `json:"lowest"`
@@ -92,6 +96,6 @@ type Span struct {
 	// Damaged is set if one of its packs is marked as damaged.
 	Damaged bool `json:"damaged,omitempty"`
 
-	// unfolded takes the place of the reference while the entries exist.
+	// unfolded is set instead of the reference for a chapter that is not folded, whose span has no object yet.
 	unfolded *contents
 }

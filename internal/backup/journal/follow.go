@@ -30,13 +30,13 @@ func (r *Reader) Refresh(ctx context.Context) error {
 	if v.newest.number == 0 {
 		return fmt.Errorf("%w under %q", ErrNoBackup, r.objects.key(""))
 	}
-	r.opened = v.point
+	r.newest = v.point
 	r.view.Store(v)
 	return nil
 }
 
 // NewestHeader is Newest without a copy of the state.
-func (r *Reader) NewestHeader() state.Header { return r.opened.Header }
+func (r *Reader) NewestHeader() state.Header { return r.newest.Header }
 
 // extend applies the listed entries that follow a view. It reports false if they do not continue it, as
 // when upkeep has deleted some of them.
@@ -59,24 +59,24 @@ func (o *objects) extend(ctx context.Context, v *view, numbers []int64) (continu
 	return true, nil
 }
 
-// ReadRecent is ReadAround for a caller that follows the journal. It yields only the batches below the
-// offsets in until, which has each partition of from. Those offsets must be boundaries of batches.
+// ReadRecent is ReadAround for a caller that follows the journal. It yields only the batches below the offsets in
+// until, which has each partition of from. Those offsets must be boundaries of batches.
 //
-// It looks for the first offsets from the journal's end backward, so its requests follow the new batches
-// and not the size of the backup.
+// It searches for the offsets in from backward from the journal's end, so the number of its requests depends on the
+// new batches and not on the size of the backup.
 //
-// Lowering the point's ends would not replace until. A transaction may have records below such an offset
-// and its abort marker above it, and markers beyond a point's end do not count.
-func (r *Reader) ReadRecent(ctx context.Context, p state.Point, from, until map[state.PartitionID]kafka.Offset, lose func(Loss) error) iter.Seq2[[]Records, error] {
+// Lowering the ends of p would not replace until. A transaction may have records below such an offset and its abort
+// marker above it. A read ignores markers beyond its point's end, so it would yield the aborted records.
+func (r *Reader) ReadRecent(ctx context.Context, p state.Point, from, until map[state.PartitionID]kafka.Offset, onLoss func(Loss) error) iter.Seq2[[]Records, error] {
 	return func(yield func([]Records, error) bool) {
-		read := reading{reader: r, objects: r.objects, point: p, next: maps.Clone(from), until: until, leftOut: leftOutOf(p), yield: yield, lose: lose}
+		read := reading{reader: r, objects: r.objects, point: p, next: maps.Clone(from), until: until, leftOut: leftOutOf(p), yield: yield, onLoss: onLoss}
 		err := r.withView(ctx, func(v *view) error {
 			recent, err := r.objects.recentSpans(ctx, v, p, read.next)
 			if err != nil {
 				return err
 			}
 			read.firstSpan = recent
-			return read.all(ctx, v)
+			return read.readAll(ctx, v)
 		})
 		if err != nil && !errors.Is(err, errStopped) {
 			yield(nil, err)
@@ -123,8 +123,8 @@ func dropIfReached(sought map[state.CopyID]kafka.Offset, stored state.Piece) {
 	}
 }
 
-// recentPacks drops the first of a span's packs if an earlier read has consumed them. It opens the
-// indexes from the last pack backward, until it has seen the next offset of each partition.
+// recentPacks returns a span's packs without the leading ones that have only offsets before those that the pass
+// wants. It opens the indexes from the last pack backward, until it has seen the next offset of each partition.
 func (p *pass) recentPacks(ctx context.Context, c *contents, packs []pack) ([]pack, error) {
 	sought := map[state.CopyID]kafka.Offset{}
 	partlyRead := false
@@ -142,7 +142,7 @@ func (p *pass) recentPacks(ctx context.Context, c *contents, packs []pack) ([]pa
 	open := func(ctx context.Context, i int) (openedPack, error) {
 		return p.objects.openPack(ctx, packs[len(packs)-1-i])
 	}
-	for opened, err := range ahead(ctx, len(packs), packRequests, open) {
+	for opened, err := range parallelInOrder(ctx, len(packs), packRequests, open) {
 		if errors.Is(err, ErrDamaged) {
 			return packs, nil // The read finds out what the damaged pack had.
 		}

@@ -55,8 +55,8 @@ func (b *backup) reopen() {
 	b.t.Cleanup(b.writer.Close)
 }
 
-// rival returns a second instance, which continues from the newest point.
-func (b *backup) rival() *backup {
+// secondInstance returns a backup with a writer of its own, which continues from the newest point.
+func (b *backup) secondInstance() *backup {
 	other := *b
 	other.Cluster = journaltest.NewCluster()
 	other.reopen()

@@ -12,24 +12,25 @@ import (
 	"barnabas/internal/protocol/kafka"
 )
 
-// inventory compares the packs of spans with a listing. Like a sweep, it holds the packs of only those
-// spans that the listing has reached, and those that it has passed without finding them.
+// inventory compares the packs of spans with a listing of the store. To bound its memory, it reads a span only when
+// the listing reaches the span's lowest pack, as a sweep does, and forgets each pack that the listing has.
 type inventory struct {
 	objects *objects
-	// unread is in the order of Lowest.
+	// unread has the spans that have not been read yet, in the order of Lowest.
 	unread   []Span
 	expected map[string]expectedPack
 	// suspects has the first entries of the spans with a pack that is not listed, or has another size.
 	suspects map[int64]bool
 	// damaged has the ErrDamaged of each span that cannot be read.
 	damaged []error
-	// cost counts the requests and the further multiples of smallObject that they have read.
+	// cost is in the unit of Inventory.Cost.
 	cost int64
 }
 
 type expectedPack struct{ size, span int64 }
 
-// takeInventory lists the packs. Its suspects are no proof, because upkeep may have moved them.
+// takeInventory lists the packs, and compares them with spans. A suspect span is not necessarily damaged, because
+// upkeep may have replaced its packs since the caller took its view.
 func (o *objects) takeInventory(ctx context.Context, spans []Span) (*inventory, error) {
 	n := &inventory{objects: o, unread: slices.Clone(spans), expected: map[string]expectedPack{}, suspects: map[int64]bool{}}
 	slices.SortFunc(n.unread, func(a, b Span) int { return cmp.Compare(a.Lowest, b.Lowest) })
@@ -93,13 +94,13 @@ func (e *Editor) TakeInventory(ctx context.Context) (Inventory, error) {
 	if err != nil {
 		return Inventory{}, err
 	}
-	others, err := o.findMissingPoints(ctx, v)
-	const listingsOfPoints = 2
-	return Inventory{Suspects: slices.Sorted(maps.Keys(n.suspects)), Damaged: append(n.damaged, others...), Cost: n.cost + listingsOfPoints}, err
+	others, err := o.checkEntriesAndChapters(ctx, v)
+	const otherListings = 2 // of the entries and of the chapters
+	return Inventory{Suspects: slices.Sorted(maps.Keys(n.suspects)), Damaged: append(n.damaged, others...), Cost: n.cost + otherListings}, err
 }
 
-// findMissingPoints returns the ErrDamaged of each entry and each folded chapter that is missing or resized.
-func (o *objects) findMissingPoints(ctx context.Context, v *view) (damaged []error, err error) {
+// checkEntriesAndChapters returns the ErrDamaged of each entry and folded chapter that is missing or resized.
+func (o *objects) checkEntriesAndChapters(ctx context.Context, v *view) (damaged []error, err error) {
 	sizes := map[string]int64{}
 	for _, c := range v.catalog.Chapters {
 		sizes[c.Name] = c.Size
@@ -148,21 +149,21 @@ func (r *Reader) FindLosses(ctx context.Context, p state.Point, from map[state.P
 }
 
 func (o *objects) findLosses(ctx context.Context, v *view, p state.Point, from map[state.PartitionID]kafka.Offset) ([]Loss, error) {
-	s, err := o.survey(ctx, v, p, from)
+	plan, err := o.planRead(ctx, v, p, from)
 	if err != nil {
 		return nil, err
 	}
 	wanted := map[state.CopyID][]state.Piece{}
-	for _, pieces := range s.pieces {
+	for _, pieces := range plan.pieces {
 		for _, piece := range pieces {
 			wanted[piece.CopyID] = append(wanted[piece.CopyID], piece.Piece)
 		}
 	}
-	suspects, err := o.suspectSpans(ctx, v, slices.Concat(s.passes...))
+	suspects, err := o.suspectSpans(ctx, v, slices.Concat(plan.passes...))
 	if err != nil {
 		return nil, err
 	}
-	losses := s.losses()
+	losses := plan.losses()
 	for _, span := range suspects {
 		c, err := o.contentsOf(ctx, span)
 		if err != nil {

@@ -18,9 +18,6 @@ import (
 	"barnabas/internal/objectstore"
 )
 
-// The store checks each upload by its Content-MD5. If an S3 store confirms the CRC-32C of a first upload, as Amazon
-// S3 and MinIO do, later packs carry only that, which saves CPU time.
-
 // Location is a store and the key prefix before "_backup/".
 type Location struct {
 	Store  objectstore.Archive
@@ -31,9 +28,9 @@ type Location struct {
 var (
 	ErrNoBackup = errors.New("there is no backup")
 	// ErrDamaged is also the class of an object that is missing.
-	ErrDamaged = errors.New("the backup is damaged")
-	ErrRival   = errors.New("another instance writes this backup")
-	ErrNoPoint = errors.New("there is no such restore point")
+	ErrDamaged     = errors.New("the backup is damaged")
+	ErrOtherWriter = errors.New("another instance writes this backup")
+	ErrNoPoint     = errors.New("there is no such restore point")
 )
 
 // Dir begins the keys of all objects, after the prefix of the location.
@@ -53,7 +50,8 @@ var objectName = sync.OnceValue(func() *regexp.Regexp {
 
 func entryName(number int64) string { return fmt.Sprintf("%s%012x", entriesDir, number) }
 
-// newName returns a name that no other writer chooses.
+// newName returns a name that no other writer chooses. The number is that of the entry that is next when the object
+// is written. A sweep uses it to tell leftovers from uploads that still wait for their entry; see sweepLimit.
 func newName(dir string, number int64) string {
 	var random [8]byte
 	_, _ = rand.Read(random[:]) // It never fails.
@@ -70,7 +68,8 @@ func parseName(name string) (dir string, number int64) {
 	return parts[1] + parts[3], number
 }
 
-// The clients of the stores repeat requests too. These tries bridge what is left, such as a response that ends early.
+// The clients of the stores repeat requests too. These tries cover the failures that they
+// do not repeat, such as a response that ends early.
 const (
 	maxTries   = 4
 	firstPause = 200 * time.Millisecond
@@ -93,12 +92,17 @@ func isLost(err error) bool {
 	return errors.Is(err, objectstore.ErrNotFound) || errors.Is(err, objectstore.ErrTruncated) || errors.Is(err, objectstore.ErrWrongSize)
 }
 
+// isRetriable reports whether a request that has failed with err may succeed if it is sent again.
+func isRetriable(err error) bool {
+	return !isLost(err) && !objectstore.Permanent(err) && !errors.Is(err, objectstore.ErrExists)
+}
+
 // send makes a request, and repeats it after transient errors.
 func (o *objects) send(ctx context.Context, request func() error) error {
 	for try := 1; ctx.Err() == nil; try++ {
 		o.requests.Add(1)
 		err := request()
-		if err == nil || try == maxTries || isLost(err) || objectstore.Permanent(err) || errors.Is(err, objectstore.ErrExists) {
+		if err == nil || try == maxTries || !isRetriable(err) {
 			return err
 		}
 		if !retry.Sleep(ctx, firstPause<<(try-1)) {
@@ -166,7 +170,7 @@ func (o *objects) delete(ctx context.Context, name string) error {
 // deleteAll deletes objects in no particular order.
 func (o *objects) deleteAll(ctx context.Context, names []string) error {
 	deleteOne := func(ctx context.Context, i int) (struct{}, error) { return struct{}{}, o.delete(ctx, names[i]) }
-	for _, err := range ahead(ctx, len(names), smallRequests, deleteOne) {
+	for _, err := range parallelInOrder(ctx, len(names), smallRequests, deleteOne) {
 		if err != nil {
 			return err
 		}

@@ -18,12 +18,13 @@ const (
 	defaultPackSize = 16 << 20
 	// smallRun is the size below which a run is copied, so that it does not keep a whole response in memory.
 	smallRun = 64 << 10
-	// maxJoinedRun limits what a reader downloads in vain if it begins inside a run.
+	// maxJoinedRun limits the size up to which writePack joins consecutive runs into one. A run has one checksum, so
+	// a reader that begins inside a run must download all of it.
 	maxJoinedRun = 1 << 20
 	// runOverhead is about the memory of a run without its batches.
 	runOverhead = 128
-	// maxGap is the most that a reader downloads in vain to save a request.
-	maxGap = 1 << 20
+	// maxUnwantedBytes is the most bytes between two wanted runs that a reader downloads to save a request.
+	maxUnwantedBytes = 1 << 20
 )
 
 // run is a piece with its batches.
@@ -67,7 +68,8 @@ func (r run) check() error {
 		rest.From = h.NextOffset()
 		return true
 	})
-	if err == nil && (!ordered || r.From < 0 || r.From > r.To) {
+	validOffsets := r.From >= 0 && r.From <= r.To
+	if err == nil && (!ordered || !validOffsets) {
 		return fmt.Errorf("the batches do not fit the %s", r.Piece)
 	}
 	return err
@@ -89,7 +91,9 @@ type indexedRun struct {
 
 func (x *packIndex) check() error {
 	for _, r := range x.Runs {
-		if r.From < 0 || r.Empty() || r.Bytes < 0 || r.Bytes > math.MaxInt32 {
+		validOffsets := r.From >= 0 && !r.Empty()
+		validSize := r.Bytes >= 0 && r.Bytes <= math.MaxInt32
+		if !validOffsets || !validSize {
 			return fmt.Errorf("its run of the %s is invalid", r.Piece)
 		}
 	}
@@ -177,16 +181,16 @@ func (o *objects) openPack(ctx context.Context, p pack) (openedPack, error) {
 	return openedPack{pack: p, runs: index.Runs, body: body}, nil
 }
 
-// readRuns downloads and checks the runs that are wanted. Their batches are stored in the buffer, which
-// it replaces if it is too small. If some have a wrong checksum, it returns the others with an ErrDamaged.
+// readRuns downloads and checks the runs that are wanted. Their batches are stored in *buffer, which is replaced if
+// it is too small. If some runs have a wrong checksum, readRuns returns the others with an ErrDamaged.
 func (o *objects) readRuns(ctx context.Context, p openedPack, wanted func(state.Piece) bool, buffer *[]byte) (runs []run, damage error) {
-	reads, size := planReads(p.runs, wanted)
+	reads, size := planRequests(p.runs, wanted)
 	if len(p.body) == 0 && int64(len(*buffer)) < size {
 		*buffer = make([]byte, size+size/8) // The next pack is often slightly larger.
 	}
 	free := *buffer
 	for _, read := range reads {
-		begin, end := extentOf(read)
+		begin, end := byteRangeOf(read)
 		var data []byte
 		if len(p.body) > 0 {
 			data = p.body[begin:end]
@@ -209,14 +213,14 @@ func (o *objects) readRuns(ctx context.Context, p openedPack, wanted func(state.
 	return runs, damage
 }
 
-// planReads returns the wanted runs in groups that are read with one request each, and the bytes of all requests.
-func planReads(runs []indexedRun, wanted func(state.Piece) bool) (reads [][]indexedRun, size int64) {
+// planRequests returns the wanted runs in groups that are read with one request each, and the bytes of all requests.
+func planRequests(runs []indexedRun, wanted func(state.Piece) bool) (reads [][]indexedRun, size int64) {
 	var end int64
 	for _, r := range runs {
 		if !wanted(r.Piece) {
 			continue
 		}
-		if len(reads) == 0 || r.position-end > maxGap {
+		if len(reads) == 0 || r.position-end > maxUnwantedBytes {
 			reads = append(reads, nil)
 			end = r.position
 		}
@@ -227,7 +231,7 @@ func planReads(runs []indexedRun, wanted func(state.Piece) bool) (reads [][]inde
 	return reads, size
 }
 
-func extentOf(runs []indexedRun) (begin, end int64) {
+func byteRangeOf(runs []indexedRun) (begin, end int64) {
 	last := runs[len(runs)-1]
 	return runs[0].position, last.position + last.Bytes
 }

@@ -14,11 +14,11 @@ import (
 )
 
 // Reader reads a journal, which may be written at the same time. It needs no right to write. It reads the
-// entries again when upkeep has moved an object.
+// entries again when upkeep has replaced an object.
 type Reader struct {
 	objects *objects
-	opened  state.Point
-	view    atomic.Pointer[view] // A view is replaced. Only Refresh changes one.
+	newest  state.Point          // as of Open or Refresh
+	view    atomic.Pointer[view] // Only Refresh changes a view in place. Other methods replace it.
 }
 
 // Open reads the entries of a journal. It returns an ErrNoBackup if there are none.
@@ -35,7 +35,7 @@ func Open(ctx context.Context, at Location) (*Reader, error) {
 }
 
 func newReader(o *objects, v *view) *Reader {
-	r := &Reader{objects: o, opened: v.point}
+	r := &Reader{objects: o, newest: v.point}
 	r.view.Store(v)
 	return r
 }
@@ -45,46 +45,53 @@ func (r *Reader) ID() state.ID { return r.view.Load().backup }
 
 // Newest returns the point that was the newest at Open or Refresh. The caller owns the state of this and all other points.
 func (r *Reader) Newest() state.Point {
-	return state.Point{Header: r.opened.Header, State: r.opened.Clone()}
+	return state.Point{Header: r.newest.Header, State: r.newest.Clone()}
 }
 
 // Oldest returns the oldest point that is kept.
 func (r *Reader) Oldest(context.Context) (state.Header, error) { return r.view.Load().horizon(), nil }
 
-// withView calls read, and calls it again as long as upkeep explains a missing object.
+// withView calls read with the current view. A reader takes no lock, so upkeep may replace and delete an object that
+// the view references, and read then fails with an ErrDamaged. If the catalog has changed, withView calls read again
+// with a new view. So read must be able to continue or start again after an error.
 func (r *Reader) withView(ctx context.Context, read func(*view) error) error {
 	for {
 		v := r.view.Load()
 		err := read(v)
 		if errors.Is(err, ErrDamaged) {
+			// The ErrDamaged stands only if confirmDamage returns nil.
 			err = cmp.Or(r.confirmDamage(ctx, v), err)
 		}
-		if !errors.Is(err, errEdited) {
+		if !errors.Is(err, errCatalogChanged) {
 			return err
 		}
 	}
 }
 
-var errEdited = errors.New("upkeep has changed the catalog")
+var errCatalogChanged = errors.New("upkeep has changed the catalog")
 
-// confirmDamage returns nil if an object that a view names, and that was not found intact, is really
-// damaged. It reads the entries again. It returns errEdited, and replaces the view, if upkeep may have
-// moved the object, and another error if the store fails or has lost the whole journal, as an unmounted
-// directory does.
+// confirmDamage decides whether an object of the view old that was not found intact is really damaged. It reads the
+// entries again, and returns nil if the catalog is unchanged, which confirms the damage.
+//
+// If the catalog has changed, upkeep may have replaced the object. confirmDamage then stores the new view, and
+// returns errCatalogChanged. It returns another error if the store fails, or if the whole journal has disappeared, as
+// it does when a directory is unmounted. Neither of those may be reported as a loss of records.
 func (r *Reader) confirmDamage(ctx context.Context, old *view) error {
 	v, err := r.objects.load(ctx)
 	switch {
 	case errors.Is(err, ErrDamaged):
-		return nil // A journal with a damaged entry has no upkeep.
+		// The current catalog cannot be read, and the damage counts as confirmed. No writer can open a journal with a
+		// damaged entry, so only one that was open before can have replaced the object.
+		return nil
 	case err != nil:
 		return err
 	case v.backup != old.backup:
 		return fmt.Errorf("the journal under %q has disappeared while it was read", r.objects.key(""))
-	case v.edited == old.edited:
+	case v.catalogEntry == old.catalogEntry:
 		return nil
 	}
 	r.view.Store(v)
-	return errEdited
+	return errCatalogChanged
 }
 
 // checkKept returns an ErrNoPoint if a point has expired.
@@ -97,9 +104,10 @@ func (v *view) checkKept(number int64) error {
 
 func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
-// Point returns the point with a number, or an ErrNoPoint. Entries of upkeep use numbers too.
+// Point returns the point with a number, or an ErrNoPoint. Not every number is that of a point, because the entries
+// of the Editor take numbers too.
 func (r *Reader) Point(ctx context.Context, number int64) (p state.Point, err error) {
-	if number == r.opened.Number {
+	if number == r.newest.Number {
 		return r.Newest(), nil
 	}
 	err = r.withView(ctx, func(v *view) error {
@@ -173,7 +181,7 @@ func (r *Reader) Headers(ctx context.Context, from, to time.Time) iter.Seq2[stat
 			next = max(next, v.horizon().Number)
 			chapters := slices.DeleteFunc(v.chapters(), func(c Chapter) bool { return c.Last < next || outside(c.Earliest, c.Latest) })
 			download := func(ctx context.Context, i int) ([]state.Header, error) { return r.objects.headers(ctx, chapters[i]) }
-			for headers, err := range ahead(ctx, len(chapters), smallRequests, download) {
+			for headers, err := range parallelInOrder(ctx, len(chapters), smallRequests, download) {
 				if err != nil {
 					return err
 				}

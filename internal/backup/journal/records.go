@@ -27,19 +27,19 @@ type Records struct {
 // are checked, may be changed by the caller, and are valid until the next iteration. Read holds up to five
 // packs, and a patch. An error ends the sequence; it is an ErrNoPoint if the point expires meanwhile.
 func (r *Reader) Read(ctx context.Context, p state.Point, from map[state.PartitionID]kafka.Offset) iter.Seq2[[]Records, error] {
-	return r.ReadAround(ctx, p, from, refuseLoss)
+	return r.ReadAround(ctx, p, from, failOnLoss)
 }
 
-// refuseLoss ends a read at its first loss.
-func refuseLoss(l Loss) error { return fmt.Errorf("%w; it held the %s", l.Cause, l.Piece) }
+// failOnLoss ends a read at its first loss.
+func failOnLoss(l Loss) error { return fmt.Errorf("%w; it held the %s", l.Cause, l.Piece) }
 
-// ReadAround is Read for a backup that may be damaged. It calls lose for the offsets that no intact object
-// has, before it yields a later batch of their partition, and goes on unless lose returns an error. It may
+// ReadAround is Read for a backup that may be damaged. It calls onLoss for the offsets that no intact object
+// has, before it yields a later batch of their partition, and goes on unless onLoss returns an error. It may
 // report offsets twice. A failure of the store is an error, and never a loss.
-func (r *Reader) ReadAround(ctx context.Context, p state.Point, from map[state.PartitionID]kafka.Offset, lose func(Loss) error) iter.Seq2[[]Records, error] {
+func (r *Reader) ReadAround(ctx context.Context, p state.Point, from map[state.PartitionID]kafka.Offset, onLoss func(Loss) error) iter.Seq2[[]Records, error] {
 	return func(yield func([]Records, error) bool) {
-		read := reading{reader: r, objects: r.objects, point: p, next: maps.Clone(from), leftOut: leftOutOf(p), yield: yield, lose: lose}
-		err := r.withView(ctx, func(v *view) error { return read.all(ctx, v) })
+		read := reading{reader: r, objects: r.objects, point: p, next: maps.Clone(from), leftOut: leftOutOf(p), yield: yield, onLoss: onLoss}
+		err := r.withView(ctx, func(v *view) error { return read.readAll(ctx, v) })
 		if err != nil && !errors.Is(err, errStopped) {
 			yield(nil, err)
 		}
@@ -48,7 +48,8 @@ func (r *Reader) ReadAround(ctx context.Context, p state.Point, from map[state.P
 
 var errStopped = errors.New("the caller has stopped reading")
 
-// leftOutOf returns the offsets from which on the transactional batches of producers are not in a point.
+// leftOutOf returns, for each producer and partition with a transaction that a point does not include, the first
+// offset of the earliest such transaction. A read leaves out the producer's transactional batches from there on.
 func leftOutOf(p state.Point) map[producerKey]kafka.Offset {
 	leftOut := map[producerKey]kafka.Offset{}
 	for id, partition := range p.Partitions {
@@ -69,10 +70,11 @@ type reading struct {
 	point   state.Point
 	leftOut map[producerKey]kafka.Offset
 	yield   func([]Records, error) bool
-	lose    func(Loss) error
+	onLoss  func(Loss) error
 	// uncommitted is set if no batch is left out.
 	uncommitted bool
-	// next is where each partition continues, also with another view.
+	// next is the offset at which each partition continues. It outlasts a change of the view, so a read that starts
+	// again after upkeep yields no batch twice.
 	next map[state.PartitionID]kafka.Offset
 	// until is nil, except in ReadRecent. firstSpan is then the First of the oldest span that is needed.
 	until     map[state.PartitionID]kafka.Offset
@@ -84,36 +86,37 @@ type reading struct {
 // pass reads one piece of each partition.
 type pass struct {
 	*reading
-	view   *view
-	survey *survey
+	view *view
+	plan *readPlan
 	// pieces and topics do not change, because the downloads read them.
 	pieces map[state.CopyID]state.Piece
 	topics topicFilter
 	// unfinished counts the pieces that have offsets left.
 	unfinished int
-	// local has the aborted transactions whose markers are in the span.
-	local aborts
+	// spanAborts has the aborted transactions whose markers are in the span.
+	spanAborts aborts
 	// damage is what has been found in the span.
 	damage spanDamage
 }
 
-func (r *reading) all(ctx context.Context, v *view) error {
-	s, err := r.objects.findSpansFrom(ctx, v, r.point, r.next, r.firstSpan)
+func (r *reading) readAll(ctx context.Context, v *view) error {
+	plan, err := r.objects.planReadFrom(ctx, v, r.point, r.next, r.firstSpan)
 	if err != nil {
 		return err
 	}
-	if err := r.reader.checkSurvey(ctx, v, s); err != nil {
+	if err := r.reader.confirmDamagedSpans(ctx, v, plan); err != nil {
 		return err
 	}
-	// These come first, because batches before them may belong to transactions that were aborted in them.
-	for _, l := range s.losses() {
-		if err := r.lose(l); err != nil {
+	// The losses of damaged spans are reported before any batch. Such a span also listed aborted transactions, so the
+	// caller must know in advance that earlier batches may be yielded although they were aborted.
+	for _, l := range plan.losses() {
+		if err := r.onLoss(l); err != nil {
 			return err
 		}
 	}
-	for number, spans := range s.passes {
-		p := pass{reading: r, view: v, survey: s, pieces: map[state.CopyID]state.Piece{}}
-		for id, pieces := range s.pieces {
+	for number, spans := range plan.passes {
+		p := pass{reading: r, view: v, plan: plan, pieces: map[state.CopyID]state.Piece{}}
+		for id, pieces := range plan.pieces {
 			if number < len(pieces) && !r.limit(pieces[number].Piece).Empty() {
 				p.pieces[pieces[number].CopyID] = r.limit(pieces[number].Piece)
 				p.topics.add(id.Topic)
@@ -147,7 +150,7 @@ func (p *pass) readSpans(ctx context.Context, spans []Span) error {
 		}
 	}
 	for _, piece := range p.pieces {
-		if err := p.bridge(ctx, piece); err != nil {
+		if err := p.patchOrSkip(ctx, piece.CopyID, piece.To); err != nil {
 			return err
 		}
 	}
@@ -155,13 +158,13 @@ func (p *pass) readSpans(ctx context.Context, spans []Span) error {
 }
 
 func (p *pass) readSpan(ctx context.Context, c *contents) error {
-	p.local = aborts{}
+	p.spanAborts = aborts{}
 	for _, a := range c.Aborted {
-		if p.survey.pieceOf(a) != nil {
-			p.local.add(a)
+		if p.plan.pieceOf(a) != nil {
+			p.spanAborts.add(a)
 		}
 	}
-	p.local.sort()
+	p.spanAborts.sort()
 	packs := slices.DeleteFunc(slices.Clone(c.Packs), func(candidate pack) bool { return !candidate.Topics.meets(p.topics) })
 	if p.until != nil {
 		recent, err := p.recentPacks(ctx, c, packs)
@@ -174,8 +177,8 @@ func (p *pass) readSpan(ctx context.Context, c *contents) error {
 	download := func(ctx context.Context, i int) (salvaged, error) {
 		return p.objects.salvage(ctx, packs[i], wanted, &p.buffers[i%len(p.buffers)])
 	}
-	p.damage = spanDamage{patches: c.Patches, passed: map[state.PartitionID]int{}}
-	for s, err := range ahead(ctx, len(packs), len(p.buffers), download) {
+	p.damage = spanDamage{patches: c.Patches, countAtAdvance: map[state.PartitionID]int{}}
+	for s, err := range parallelInOrder(ctx, len(packs), len(p.buffers), download) {
 		if err == nil {
 			p.damage.note(s)
 			err = p.deliver(ctx, s)
@@ -185,14 +188,14 @@ func (p *pass) readSpan(ctx context.Context, c *contents) error {
 		}
 	}
 	for _, r := range c.Ranges {
-		if err := p.bridge(ctx, r.Piece); err != nil {
+		if err := p.patchOrSkip(ctx, r.CopyID, r.To); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// deliver yields the intact runs of a pack, and bridges the holes before them.
+// deliver yields the intact runs of a pack. If a hole comes before a run, it first patches or skips that hole.
 func (p *pass) deliver(ctx context.Context, s salvaged) error {
 	for runs := s.intact; ; {
 		taken, err := p.yieldConsecutive(s.Name, runs)
@@ -200,14 +203,15 @@ func (p *pass) deliver(ctx context.Context, s salvaged) error {
 			return err
 		}
 		runs = runs[taken:]
-		if err := p.bridge(ctx, state.Piece{CopyID: runs[0].CopyID, To: runs[0].From}); err != nil {
+		if err := p.patchOrSkip(ctx, runs[0].CopyID, runs[0].From); err != nil {
 			return err
 		}
 	}
 }
 
-// yieldConsecutive yields runs up to the first one that follows a hole, and returns their number. After an
-// error it still yields those before, because next has passed them.
+// yieldConsecutive yields runs up to the first one that follows a hole, and returns their number. If a run cannot be
+// parsed, it still yields the runs before that one: p.next has moved past them, so a read that starts again would
+// skip them.
 func (p *pass) yieldConsecutive(name string, runs []run) (taken int, failure error) {
 	var all []Records
 	for _, r := range runs {
@@ -215,7 +219,7 @@ func (p *pass) yieldConsecutive(name string, runs []run) (taken int, failure err
 		if !part.Empty() && part.From != p.next[r.PartitionID] {
 			break
 		}
-		batches, err := r.filter(func(h record.Header) bool { return part.Has(h.LastOffset()) && p.restores(r.PartitionID, h) })
+		batches, err := r.filter(func(h record.Header) bool { return part.Has(h.LastOffset()) && p.includesBatch(r.PartitionID, h) })
 		if err != nil {
 			failure = p.objects.damaged(name, err)
 			break
@@ -244,14 +248,16 @@ func (p *pass) advance(part state.Piece) {
 	}
 	p.next[part.PartitionID] = part.To
 	if len(p.damage.packs) > 0 {
-		p.damage.passed[part.PartitionID] = len(p.damage.packs)
+		p.damage.countAtAdvance[part.PartitionID] = len(p.damage.packs)
 	}
 	if part.To == p.pieces[part.CopyID].To {
 		p.unfinished--
 	}
 }
 
-func (p *pass) restores(id state.PartitionID, h record.Header) bool {
+// includesBatch reports whether the read yields a batch. Unless it is uncommitted, it leaves out markers, aborted
+// transactions, and the transactions that the point does not include.
+func (p *pass) includesBatch(id state.PartitionID, h record.Header) bool {
 	if p.uncommitted {
 		return true
 	}
@@ -266,5 +272,5 @@ func (p *pass) restores(id state.PartitionID, h record.Header) bool {
 	if first, found := p.leftOut[key]; found && offset >= first {
 		return false
 	}
-	return !p.local.has(key, offset) && !p.survey.crossing.has(key, offset)
+	return !p.spanAborts.has(key, offset) && !p.plan.crossingAborts.has(key, offset)
 }

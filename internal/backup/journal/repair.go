@@ -11,7 +11,7 @@ import (
 
 // Finding is the damage of a span.
 type Finding struct {
-	// Span is the name of the span's object, which changes with each rewrite. It is empty if nothing is damaged.
+	// Span is the name of the span's object, which changes whenever it is replaced. It is empty if nothing is damaged.
 	Span string
 	// Gaps are the offsets of its damaged packs that no patch has, and that a kept point may need.
 	Gaps []Gap
@@ -24,20 +24,23 @@ type Finding struct {
 func (e *Editor) Spans() []Span { return e.snapshot().spans() }
 
 // spanOf returns the newest span that begins at or before an entry.
-func (e *Editor) spanOf(entry int64) (Span, bool) {
+func (e *Editor) spanOf(entryNumber int64) (Span, bool) {
 	for _, s := range slices.Backward(e.Spans()) {
-		if s.First <= entry {
+		if s.First <= entryNumber {
 			return s, true
 		}
 	}
 	return Span{}, false
 }
 
-// Examine finds the damage in the span that has an entry. It reads the index of each pack, and the batches of
-// the suspect pack, which may be "", and of those that are marked. It marks the damaged packs, and unmarks those that
-// are intact again. Only a span can have marks, so it folds the chapter of a damaged pack first.
-func (e *Editor) Examine(ctx context.Context, entry int64, suspect string) (Finding, error) {
-	s, found := e.spanOf(entry)
+// Examine finds the damage in the span that has an entry. It reads the index of each pack. It also reads the batches
+// of the marked packs, and of the pack with the name suspect, which may be "". It marks the damaged packs, and
+// unmarks those that are intact again.
+//
+// Marks are stored in the object of a span. So if a damaged pack belongs to a chapter that is not folded, Examine
+// folds that chapter first, and ends it before that if it is open.
+func (e *Editor) Examine(ctx context.Context, entryNumber int64, suspect string) (Finding, error) {
+	s, found := e.spanOf(entryNumber)
 	if !found {
 		return Finding{}, nil
 	}
@@ -51,10 +54,10 @@ func (e *Editor) Examine(ctx context.Context, entry int64, suspect string) (Find
 		return Finding{}, err
 	}
 	if s.unfolded != nil && len(a.damaged) > 0 {
-		if err := e.foldThrough(ctx, entry); err != nil {
+		if err := e.foldThrough(ctx, entryNumber); err != nil {
 			return Finding{}, err
 		}
-		return e.Examine(ctx, entry, suspect)
+		return e.Examine(ctx, entryNumber, suspect)
 	}
 	f := Finding{Cost: int64(s.Packs)}
 	for _, p := range a.damaged {
@@ -71,7 +74,8 @@ func (e *Editor) Examine(ctx context.Context, entry int64, suspect string) (Find
 	return f, err
 }
 
-// stableContents is contentsOf, but has no ranges for a chapter that is not folded, whose writer may be changing them.
+// stableContents is contentsOf, but returns only the packs for a chapter that is not folded, because the writer may
+// be changing the ranges of such a chapter.
 func (e *Editor) stableContents(ctx context.Context, s Span) (*contents, error) {
 	if s.unfolded != nil {
 		return &contents{Packs: s.unfolded.Packs}, nil
@@ -80,8 +84,8 @@ func (e *Editor) stableContents(ctx context.Context, s Span) (*contents, error) 
 }
 
 // foldThrough folds the chapters up to the one that has an entry.
-func (e *Editor) foldThrough(ctx context.Context, entry int64) error {
-	for v := e.snapshot(); v.folded < entry; v = e.snapshot() {
+func (e *Editor) foldThrough(ctx context.Context, entryNumber int64) error {
+	for v := e.snapshot(); v.folded < entryNumber; v = e.snapshot() {
 		if len(v.unfolded) < 2 {
 			if err := e.EndChapter(ctx); err != nil {
 				return err
@@ -96,7 +100,8 @@ func (e *Editor) foldThrough(ctx context.Context, entry int64) error {
 	return nil
 }
 
-// mark returns the span in which exactly the damaged packs are marked. It writes one if that is another.
+// mark returns a span like s in which exactly the damaged packs are marked. If s has other marks, it replaces s in
+// the catalog.
 func (e *Editor) mark(ctx context.Context, s Span, c *contents, damaged []damagedPack) (Span, error) {
 	names := map[string]bool{}
 	for _, p := range damaged {
@@ -114,11 +119,11 @@ func (e *Editor) mark(ctx context.Context, s Span, c *contents, damaged []damage
 	marked := *c
 	marked.Packs = packs[:len(c.Packs)]
 	marked.Patches = packs[len(c.Packs):]
-	return e.rewriteSpan(ctx, s, &marked)
+	return e.replaceSpan(ctx, s, &marked)
 }
 
-// rewriteSpan replaces a span by one with all its packs, and returns that.
-func (e *Editor) rewriteSpan(ctx context.Context, s Span, c *contents) (Span, error) {
+// replaceSpan replaces a span by one with all its packs, and returns that.
+func (e *Editor) replaceSpan(ctx context.Context, s Span, c *contents) (Span, error) {
 	spans, err := e.writeSpan(ctx, c, s)
 	if err != nil {
 		return Span{}, err
@@ -126,10 +131,12 @@ func (e *Editor) rewriteSpan(ctx context.Context, s Span, c *contents) (Span, er
 	return spans[0], e.replace(ctx, []Span{s}, spans, nil)
 }
 
-// Patch adds runs to the span of a finding, and returns what is left of that. Each run must be within a gap,
-// and have the batches that the gap had there. All points then read it in the place of the damaged pack, which
-// stays in the journal (invariant 7). Their aborted transactions are known already. If upkeep has replaced
-// the span, Patch does nothing.
+// Patch stores runs that were copied again as a patch of the finding's span, and returns the finding with the gaps
+// that remain. Each run must be within a gap, and have the batches that the gap had there. The Aborted of the runs is
+// ignored, because the span lists those transactions already.
+//
+// Reads of all points then use the patch for the offsets that the damaged pack does not yield. That pack stays in the
+// journal (invariant 7). If upkeep has replaced the span since Examine, Patch does nothing.
 func (e *Editor) Patch(ctx context.Context, f Finding, copied []Run) (Finding, error) {
 	spans := e.Spans()
 	i := slices.IndexFunc(spans, func(s Span) bool { return s.Name == f.Span })
@@ -158,7 +165,7 @@ func (e *Editor) Patch(ctx context.Context, f Finding, copied []Run) (Finding, e
 		return f, err
 	}
 	c.Patches = append(c.Patches, patch)
-	patched, err := e.rewriteSpan(ctx, spans[i], c)
+	patched, err := e.replaceSpan(ctx, spans[i], c)
 	if err != nil {
 		return f, err
 	}
@@ -167,9 +174,9 @@ func (e *Editor) Patch(ctx context.Context, f Finding, copied []Run) (Finding, e
 	return f, nil
 }
 
-// Cursor is a place in a walk through the packs, from the newest to the oldest.
+// Cursor is the position of a scan that reads the packs back to find damage, from the newest to the oldest.
 type Cursor struct {
-	// Entry is the first entry of the span whose packs are being read. A walk goes on with the span before it.
+	// Entry is the first entry of the span whose packs are being read. The scan goes on with the span before it.
 	Entry int64
 	// packs are those of the span that are left.
 	packs []pack
@@ -177,13 +184,14 @@ type Cursor struct {
 
 // Checked is the result of CheckNext.
 type Checked struct {
-	// Suspect is the name of the pack if it seems damaged. Upkeep may also have moved it.
+	// Suspect is the name of the pack if it seems damaged. Upkeep may only have replaced it since the cursor read its
+	// span, so Examine must confirm the damage.
 	Suspect string
-	// Bytes is what was read, and 64 KiB for the requests. It is 0 at the end of the walk.
+	// Bytes is the size of what was read, plus 64 KiB as the cost of the requests. It is 0 at the end of the scan.
 	Bytes int64
 }
 
-// CheckNext takes one step of a walk. It reads a span, or compares a pack with its checksums. It skips
+// CheckNext takes one step of a scan. It reads a span, or compares a pack with its checksums. It skips
 // what is marked as damaged.
 func (e *Editor) CheckNext(ctx context.Context, at *Cursor) (Checked, error) {
 	if len(at.packs) == 0 {

@@ -12,8 +12,8 @@ import (
 	"barnabas/internal/protocol/record"
 )
 
-// OldSpans returns the spans that have no entry after the horizon, in ascending order. By invariant 3,
-// the kept points need of them only what the horizon needs. It sends no request.
+// OldSpans returns the spans that have no point after the horizon, in ascending order. By invariant 3, no kept point
+// needs more of their offsets than the horizon does. It sends no request.
 func (e *Editor) OldSpans() []Span {
 	v := e.snapshot()
 	horizon := v.horizon().Number
@@ -43,7 +43,8 @@ func (e *Editor) openOld(ctx context.Context, s Span) (*contents, state.Needs, e
 	return c, e.needs, err
 }
 
-// Usage estimates the bytes of a span that are needed, and the others. Each is 0 only if there are no such offsets.
+// Usage estimates the bytes of a span that the horizon needs, and the bytes that it does not. Each is 0 only if the
+// span has no such offsets.
 type Usage struct{ Needed, Wasted int64 }
 
 // Measure returns the usage of an old span.
@@ -69,9 +70,11 @@ func (c *contents) usage(needs state.Needs) (u Usage) {
 	return u
 }
 
-// Trim replaces an old span by one that has only what is needed, or by none. It copies only the packs
-// of which a part is needed, and small ones that it merges. A damaged pack stays while it may be needed.
-// If that damage is new, Trim returns it after it has replaced the span.
+// Trim replaces an old span by one that has only what the horizon needs, or by none. A pack that is needed whole
+// stays as it is, unless it is small and can be merged. A pack that is needed in part is copied without the rest.
+//
+// A damaged pack stays, with a mark, while it may be needed (invariant 7). If Trim finds damage in a pack that had no
+// mark, it still replaces the span, and then returns the pack's ErrDamaged, whether or not the pack has stayed.
 func (e *Editor) Trim(ctx context.Context, s Span) error {
 	c, needs, err := e.openOld(ctx, s)
 	if err != nil {
@@ -109,15 +112,19 @@ func (r *repacker) trim(ctx context.Context, c *contents) error {
 	r.result.Patches = patches.result.Packs
 	r.replaced = append(r.replaced, patches.replaced...)
 	r.damage = cmp.Or(r.damage, patches.damage)
-	if len(r.unread) > 0 {
-		r.accountForUnread(c)
+	if len(r.unreadable) > 0 {
+		r.accountForUnreadable(c)
 	}
 	return nil
 }
 
-// accountForUnread keeps invariant 7. The needed offsets that the rewritten packs lack stay in the ranges,
-// and so does each unread pack that may have some of them.
-func (r *repacker) accountForUnread(c *contents) {
+// accountForUnreadable corrects the result of a trim that could not read some packs (invariant 7).
+//
+// The ranges of the result have only the runs of the packs that were read. If they stayed so, the span would no
+// longer list the offsets of an unreadable pack, and those could neither be reported as lost nor be patched. So if
+// needed offsets are missing from the result, its ranges become the needed parts of the old ranges. An unreadable
+// pack stays if it may have a topic with such offsets, and is deleted otherwise.
+func (r *repacker) accountForUnreadable(c *contents) {
 	rewritten := piecesOf(r.result.Ranges)
 	var needed []storedRange
 	var lacking topicFilter
@@ -135,7 +142,7 @@ func (r *repacker) accountForUnread(c *contents) {
 	if r.result.Estimated {
 		r.result.Ranges = needed
 	}
-	for _, p := range r.unread {
+	for _, p := range r.unreadable {
 		if !p.Topics.meets(lacking) {
 			r.result.Packs = slices.DeleteFunc(r.result.Packs, func(kept pack) bool { return kept.Name == p.Name })
 			r.replaced = append(r.replaced, p.Name)
@@ -143,43 +150,46 @@ func (r *repacker) accountForUnread(c *contents) {
 	}
 }
 
-// Merge replaces consecutive old spans by one, and merges their small packs. It treats damage as Trim does.
+// Merge replaces consecutive spans of OldSpans by one, and merges their small packs. It drops no batch, and reads only
+// the packs that it would merge. If one of those is damaged, Merge keeps and marks that pack, replaces the spans, and
+// then returns the pack's ErrDamaged.
 func (e *Editor) Merge(ctx context.Context, spans []Span) error {
 	var all contents
-	like := Span{First: spans[0].First, Last: spans[len(spans)-1].Last}
+	template := Span{First: spans[0].First, Last: spans[len(spans)-1].Last}
 	for _, s := range spans {
 		c, err := e.w.objects.contentsOf(ctx, s)
 		if err != nil {
 			return err
 		}
 		all.add(c)
-		if like.Wasted.IsZero() || (!s.Wasted.IsZero() && s.Wasted.Before(like.Wasted)) {
-			like.Wasted = s.Wasted
+		if template.Wasted.IsZero() || (!s.Wasted.IsZero() && s.Wasted.Before(template.Wasted)) {
+			template.Wasted = s.Wasted
 		}
 	}
 	r, err := e.mergePacks(ctx, &all)
 	if err != nil {
 		return err
 	}
-	merged, err := e.writeSpan(ctx, &r.result, like)
+	merged, err := e.writeSpan(ctx, &r.result, template)
 	if err != nil {
 		return err
 	}
 	return cmp.Or(e.replace(ctx, spans, merged, r.replaced), r.damage)
 }
 
-// replace puts other spans in the place of consecutive ones, and deletes those and the replaced packs.
-func (e *Editor) replace(ctx context.Context, old, others []Span, replaced []string) error {
-	c := e.draft()
+// replace publishes a catalog in which newSpans take the place of the consecutive spans old. It then deletes the
+// objects of the old spans, and the packs whose names are in obsolete.
+func (e *Editor) replace(ctx context.Context, old, newSpans []Span, obsolete []string) error {
+	c := e.copyCatalog()
 	at := slices.IndexFunc(c.Spans, func(s Span) bool { return s.Name == old[0].Name })
 	for i, s := range old {
 		if at < 0 || at+i >= len(c.Spans) || c.Spans[at+i].Name != s.Name {
 			return fmt.Errorf("BUG: %q is not in its place in the catalog", s.Name)
 		}
-		replaced = append(replaced, s.Name)
+		obsolete = append(obsolete, s.Name)
 	}
-	c.Spans = slices.Replace(c.Spans, at, at+len(old), others...)
-	return e.publish(ctx, c, replaced)
+	c.Spans = slices.Replace(c.Spans, at, at+len(old), newSpans...)
+	return e.publish(ctx, c, obsolete)
 }
 
 // mergePacks returns a repacker whose result is the contents with their small packs merged.
@@ -195,18 +205,21 @@ func (e *Editor) mergePacks(ctx context.Context, c *contents) (*repacker, error)
 // repacker rewrites a sequence of packs, and keeps the order of each copy's runs.
 type repacker struct {
 	editor *Editor
-	// needs is nil if all is kept. The ranges of the result are then incomplete.
+	// needs has the offsets to keep. It is nil in a merge, which keeps all. A merge does not open the packs that
+	// stay, so the ranges of its result are incomplete, and mergePacks replaces them.
 	needs   state.Needs
 	builder packBuilder
 	result  contents
 	// replaced has the names of the packs that are not in the result.
 	replaced []string
-	// unread has the packs that stay because they are damaged, and damage the error of the first that had no mark.
-	unread []pack
-	damage error
+	// unreadable has the packs that stay because they are damaged. damage is the error of the first of them that had
+	// no mark yet.
+	unreadable []pack
+	damage     error
 }
 
-// inspected is a pack that stays, or what is needed of one that does not.
+// inspected is what the repacker has found out about one pack: either the pack stays as it is, or it is replaced, and
+// needed has the runs to copy from it.
 type inspected struct {
 	openedPack
 	stays  bool
@@ -217,11 +230,13 @@ type inspected struct {
 
 func (r *repacker) repack(ctx context.Context, packs []pack) error {
 	small := func(i int) bool {
-		return i >= 0 && i < len(packs) && packs[i].Size < int64(r.editor.w.options.PackSize/4) && !packs[i].Damaged
+		exists := i >= 0 && i < len(packs)
+		return exists && packs[i].Size < int64(r.editor.w.options.PackSize/4) && !packs[i].Damaged
 	}
 	inspect := func(ctx context.Context, i int) (inspected, error) {
 		download := r.downloadIfWasteful
-		// A small pack between large ones is the end of a busy round. Nothing can be merged with it.
+		// Only neighbors can be merged, because the runs of each copy must stay in order. A small pack between large
+		// ones, such as the last pack of a busy round, is therefore not copied for its size alone.
 		if small(i) && (small(i-1) || small(i+1)) {
 			download = r.download
 		}
@@ -231,7 +246,7 @@ func (r *repacker) repack(ctx context.Context, packs []pack) error {
 		}
 		return p, err
 	}
-	for p, err := range ahead(ctx, len(packs), packRequests, inspect) {
+	for p, err := range parallelInOrder(ctx, len(packs), packRequests, inspect) {
 		if err == nil {
 			err = r.add(ctx, p)
 		}
@@ -295,7 +310,7 @@ func (r *repacker) add(ctx context.Context, p inspected) error {
 			r.damage = cmp.Or(r.damage, p.damage)
 		}
 		p.Damaged = true
-		r.unread = append(r.unread, p.pack)
+		r.unreadable = append(r.unreadable, p.pack)
 	}
 	if p.stays {
 		for _, x := range p.runs {

@@ -11,7 +11,7 @@ import (
 // Loss is offsets that only damaged or missing objects have.
 type Loss struct {
 	state.Piece
-	// Objects has the keys of the first maxBlamed objects that may have held them, and Cause the
+	// Objects has the keys of the first maxLossObjects objects that may have contained the offsets. Cause is the
 	// ErrDamaged of the first.
 	Objects []string
 	Cause   error
@@ -20,8 +20,8 @@ type Loss struct {
 	AbortsUnknown bool
 }
 
-// maxBlamed limits Loss.Objects.
-const maxBlamed = 8
+// maxLossObjects limits Loss.Objects.
+const maxLossObjects = 8
 
 func sortLosses(losses []Loss) []Loss {
 	slices.SortFunc(losses, func(a, b Loss) int { return comparePieces(a.Piece, b.Piece) })
@@ -37,19 +37,19 @@ type damagedPack struct {
 	broken []indexedRun
 }
 
-// mayHaveHeld reports whether the damage can explain a hole.
-func (d damagedPack) mayHaveHeld(hole state.Piece) bool {
+// mayHaveContained reports whether the damage can explain a hole.
+func (d damagedPack) mayHaveContained(hole state.Piece) bool {
 	if len(d.broken) == 0 {
 		return d.Topics.has(hole.Topic)
 	}
 	return slices.ContainsFunc(d.broken, func(r indexedRun) bool { return r.Overlaps(hole) })
 }
 
-// explain returns a hole as a loss, and reports whether one of the candidates may have held it.
-func (o *objects) explain(hole state.Piece, candidates []damagedPack) (Loss, bool) {
+// lossOf returns a hole as a loss of the candidates that may have contained it, and reports whether there is any.
+func (o *objects) lossOf(hole state.Piece, candidates []damagedPack) (Loss, bool) {
 	l := Loss{Piece: hole}
 	for _, d := range candidates {
-		if len(l.Objects) == maxBlamed || !d.mayHaveHeld(hole) {
+		if len(l.Objects) == maxLossObjects || !d.mayHaveContained(hole) {
 			continue
 		}
 		if l.Cause == nil {
@@ -60,7 +60,7 @@ func (o *objects) explain(hole state.Piece, candidates []damagedPack) (Loss, boo
 	return l, l.Cause != nil
 }
 
-// salvaged is what could be read of a pack. Its cause is nil if that is all that was wanted.
+// salvaged is what could be read of a pack. Its cause is nil if the index and all wanted runs were intact.
 type salvaged struct {
 	damagedPack
 	// indexed has all its runs, or none if the index cannot be read. intact has those that were wanted and are intact.
@@ -68,8 +68,9 @@ type salvaged struct {
 	intact  []run
 }
 
-// salvage reads the wanted runs of a pack, as far as they are intact. It returns only failures of the store
-// as errors. It reads a damaged pack twice, because bytes can also change on their way.
+// salvage reads the wanted runs of a pack, as far as they are intact. Damage is part of the result, and only a
+// failure of the store is an error. A pack that seems damaged is read a second time, because the bytes may have been
+// corrupted in transit and not in the store.
 func (o *objects) salvage(ctx context.Context, p pack, wanted func(state.Piece) bool, buffer *[]byte) (salvaged, error) {
 	s, err := o.salvageOnce(ctx, p, wanted, buffer)
 	if err != nil || s.cause == nil {

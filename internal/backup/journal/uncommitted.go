@@ -14,8 +14,8 @@ import (
 // batch, with the markers and the records of open and aborted transactions.
 func (r *Reader) ReadUncommitted(ctx context.Context, p state.Point, from map[state.PartitionID]kafka.Offset) iter.Seq2[[]Records, error] {
 	return func(yield func([]Records, error) bool) {
-		read := reading{reader: r, objects: r.objects, point: p, next: maps.Clone(from), uncommitted: true, yield: yield, lose: refuseLoss}
-		err := r.withView(ctx, func(v *view) error { return read.all(ctx, v) })
+		read := reading{reader: r, objects: r.objects, point: p, next: maps.Clone(from), uncommitted: true, yield: yield, onLoss: failOnLoss}
+		err := r.withView(ctx, func(v *view) error { return read.readAll(ctx, v) })
 		if err != nil && !errors.Is(err, errStopped) {
 			yield(nil, err)
 		}

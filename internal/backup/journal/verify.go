@@ -42,7 +42,7 @@ func (r *Reader) Verify(ctx context.Context, options VerifyOptions) (Report, err
 	}
 	for {
 		err := c.checkAll(ctx, r.view.Load())
-		if !errors.Is(err, errEdited) {
+		if !errors.Is(err, errCatalogChanged) {
 			c.report.Problems = c.report.Problems[:min(len(c.report.Problems), MaxProblems)]
 			return c.report, err
 		}
@@ -55,9 +55,12 @@ type verifier struct {
 	objects *objects
 	options VerifyOptions
 	report  Report
-	// newest is the last point to check. spansDone and pointsDone are the last that have been checked, in any view.
+	// newest is the last point to check. spansDone and pointsDone are the Last of the newest span and of the newest
+	// chapter that have been checked. When upkeep changes the catalog, the check continues after them with the new
+	// view.
 	newest, spansDone, pointsDone int64
-	// stored has the offsets of the spans so far. It is nil once a span could not be read.
+	// stored has the offsets of the spans that have been checked. It is nil once a span was unreadable or
+	// inconsistent. The points are then not compared with it, because they would seem to lack that span's offsets.
 	stored map[state.CopyID][]state.Piece
 }
 
@@ -88,7 +91,8 @@ func (c *verifier) checkAll(ctx context.Context, v *view) error {
 	return nil
 }
 
-// accept adds the result of a check to the report, unless upkeep may explain its problems.
+// accept adds the result of a check to the report. If the check has found damage and the catalog has changed
+// meanwhile, accept adds nothing and returns errCatalogChanged, so that the check is repeated.
 func (c *verifier) accept(ctx context.Context, v *view, found Report, err error) error {
 	if err := found.note(err); err != nil {
 		return err
@@ -172,7 +176,7 @@ func (c *verifier) checkChapter(ctx context.Context, chapter Chapter, horizon in
 		}
 		found.Points++
 		if missing, lacks := c.firstMissing(s); lacks && len(found.Problems) == 0 {
-			found.Problems = append(found.Problems, c.objects.hole(e.Number, missing))
+			found.Problems = append(found.Problems, c.objects.holeError(e.Number, missing))
 		}
 	})
 	return found, err

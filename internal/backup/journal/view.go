@@ -9,24 +9,25 @@ import (
 	"barnabas/internal/backup/state"
 )
 
-// view is what the entries of a journal add up to. Its size follows the state, the number of spans
-// and the entries that are not folded.
+// view is the result of applying the entries that are not folded. Its memory grows with the state, the number of
+// spans and those entries, but not with the packs of folded chapters.
 type view struct {
+	// backup is the random id of the journal, which each entry repeats.
 	backup state.ID
 	// newest is the newest entry. Its number is 0 in an empty journal.
-	newest link
+	newest entryIdentity
 	// point is the newest restore point.
 	point   state.Point
 	folded  int64
 	catalog catalog
-	// edited is the entry that has set the catalog.
-	edited int64
+	// catalogEntry is the number of the entry that has set the catalog, or 0 if none has.
+	catalogEntry int64
 	// unfolded has the chapters whose entries exist, in ascending order. Only the last one grows.
 	unfolded []unfoldedChapter
 }
 
-// link identifies an entry.
-type link struct {
+// entryIdentity identifies an entry.
+type entryIdentity struct {
 	number int64
 	id     state.ID
 	size   int64
@@ -42,8 +43,8 @@ type unfoldedChapter struct {
 func (c *unfoldedChapter) first() int64 { return c.entries[0].Number }
 func (c *unfoldedChapter) last() int64  { return c.entries[len(c.entries)-1].Number }
 
-// checkNext returns an error unless an entry continues the view.
-func (v *view) checkNext(e *entry) error {
+// checkContinues returns an error unless an entry continues the view.
+func (v *view) checkContinues(e *entry) error {
 	switch {
 	case v.newest.number == 0 && !e.Full:
 		return errNotFull
@@ -56,7 +57,7 @@ func (v *view) checkNext(e *entry) error {
 // apply adds the next entry, which is stored as data.
 func (v *view) apply(e *entry, data []byte) {
 	v.backup = e.Backup
-	v.newest = link{number: e.Number, id: e.ID, size: int64(len(data))}
+	v.newest = entryIdentity{number: e.Number, id: e.ID, size: int64(len(data))}
 	copy(v.newest.trailer[:], data[len(data)-len(v.newest.trailer):])
 	v.point.State = e.advance(v.point.State)
 	if e.Point != nil {
@@ -75,13 +76,13 @@ func (v *view) apply(e *entry, data []byte) {
 	v.unfolded = slices.DeleteFunc(v.unfolded, func(c unfoldedChapter) bool { return c.last() <= e.Folded })
 	if e.Catalog != nil {
 		v.catalog = *e.Catalog
-		v.edited = e.Number
+		v.catalogEntry = e.Number
 	}
 }
 
 // horizon returns the oldest point that is kept, which is zero in an empty journal.
 func (v *view) horizon() state.Header {
-	if v.edited == 0 && len(v.unfolded) > 0 {
+	if v.catalogEntry == 0 && len(v.unfolded) > 0 {
 		if first := v.unfolded[0].entries[0].Point; first != nil {
 			return *first
 		}
@@ -141,7 +142,9 @@ func (o *objects) load(ctx context.Context) (*view, error) {
 		if !errors.Is(err, ErrDamaged) {
 			return v, err
 		}
-		// If upkeep has deleted entries since they were listed, the oldest is among them.
+		// An entry also seems to be missing if upkeep has folded and deleted it since the listing. Upkeep deletes in
+		// ascending order, so the oldest listed entry is then gone too. If that one is still there, the damage is
+		// real.
 		later, listErr := o.entryNumbers(ctx)
 		if len(later) == 0 || (len(numbers) > 0 && later[0] == numbers[0]) {
 			return nil, errors.Join(err, listErr)
@@ -154,7 +157,7 @@ func (o *objects) load(ctx context.Context) (*view, error) {
 func (o *objects) loadListed(ctx context.Context, numbers []int64) (*view, error) {
 	v := &view{}
 	if len(numbers) == 0 {
-		return v, o.checkUnused(ctx)
+		return v, o.checkEntriesNotLost(ctx)
 	}
 	newest, err := o.readEntry(ctx, numbers[len(numbers)-1])
 	if err != nil {
@@ -166,12 +169,13 @@ func (o *objects) loadListed(ctx context.Context, numbers []int64) (*view, error
 	return v, nil
 }
 
-// applyUpTo applies an entry, and those before it that it does not fold. After an error, the view ends before the one that has failed.
+// applyUpTo applies the entries after newest.Folded, up to and including newest. After an error, the view has the
+// entries before the one that has failed.
 func (o *objects) applyUpTo(ctx context.Context, v *view, newest *entry) error {
 	first := newest.Folded + 1
 	download := func(ctx context.Context, i int) ([]byte, error) { return o.get(ctx, entryName(first+int64(i))) }
 	next := first
-	for data, err := range ahead(ctx, int(newest.Number-newest.Folded), smallRequests, download) {
+	for data, err := range parallelInOrder(ctx, int(newest.Number-newest.Folded), smallRequests, download) {
 		if err == nil {
 			err = o.applyStored(v, next, data)
 		}
@@ -188,7 +192,7 @@ func (o *objects) applyStored(v *view, number int64, data []byte) error {
 	if err != nil {
 		return err
 	}
-	if err := v.checkNext(e); err != nil {
+	if err := v.checkContinues(e); err != nil {
 		return o.damaged(entryName(number), err)
 	}
 	v.apply(e, data)
@@ -214,8 +218,10 @@ func (o *objects) decodeEntry(number int64, data []byte) (*entry, error) {
 	return &e, nil
 }
 
-// checkUnused keeps a journal that has lost its entries from passing for a new one, whose sweep would delete the rest.
-func (o *objects) checkUnused(ctx context.Context) error {
+// checkEntriesNotLost returns an ErrDamaged if a journal without entries has a folded chapter, which shows that it
+// once had entries. A writer would otherwise begin a new journal there, and its sweep would delete all that is left
+// of the old one.
+func (o *objects) checkEntriesNotLost(ctx context.Context) error {
 	for object, err := range o.list(ctx, pointsDir) {
 		if err != nil {
 			return err

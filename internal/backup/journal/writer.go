@@ -21,12 +21,13 @@ type WriterOptions struct {
 	PackSize int
 	// ChapterEntries is the most entries from one full entry to the next. The default is 256.
 	ChapterEntries int
-	// MaxPause is the age of the newest point from which Commit writes one without a change. Zero is never.
+	// MaxPause is the age of the newest point from which Commit writes another although nothing has changed. With
+	// zero, it never does.
 	MaxPause time.Duration
 }
 
 // Run is consecutive batches of one copy. It covers the offsets from From to To, which is exclusive,
-// and may have no batch. The last offset of each batch is among them.
+// and may have no batch. The last offset of each batch is in that range, but the first batch may begin before From.
 type Run struct {
 	Partition state.PartitionID
 	Copy      state.Copy
@@ -50,7 +51,10 @@ type Stats struct {
 }
 
 // Writer appends restore points to a journal. After any error but that of a context, it must be closed
-// and opened again, and its caller continues from Last. Last, Horizon and Stats may be called from any goroutine.
+// and opened again, and its caller continues from Last. A call that has returned the error of its context may be
+// repeated, but if the write of an entry was interrupted, every later Commit fails with another error.
+//
+// Last, Horizon and Stats may be called from any goroutine.
 type Writer struct {
 	objects *objects
 	options WriterOptions
@@ -65,19 +69,22 @@ type Writer struct {
 	builder packBuilder
 	uploads []*upload
 	added   contents
-	// stored has the consecutive offsets of each copy that the next point may name.
+	// stored has the consecutive offsets of each copy that the next point may reference (invariant 3): those that the
+	// last point needs, and those that were added since.
 	stored state.Needs
 
-	// turn holds a token while an entry is appended. Its holder may read the fields below without mu.
-	turn chan struct{}
+	// appendLock holds a token while an entry is appended. Its holder may read the fields below without mu.
+	appendLock chan struct{}
 
 	mu   sync.Mutex
 	view *view // guarded by mu
-	// wrote is the newest entry of this writer, and failure the error after which it appends none.
-	wrote   int64 // guarded by mu
-	failure error // guarded by mu
-	// inFlight is the number in the name of the round's first pack, or 0.
-	inFlight int64 // guarded by mu
+	// lastAppended is the number of the newest entry that this writer or its editor has appended, or 0. failure is
+	// the error after which they append no more.
+	lastAppended int64 // guarded by mu
+	failure      error // guarded by mu
+	// firstPackNumber is the number in the name of the round's first pack, or 0 if the round has none yet. No entry
+	// references the round's packs before the commit, so a sweep must spare the objects from this number on.
+	firstPackNumber int64 // guarded by mu
 }
 
 // upload is a pack of the round. Its fields are set when done is closed.
@@ -98,12 +105,12 @@ func OpenWriter(ctx context.Context, at Location, options WriterOptions) (*Write
 	options.PackSize = cmp.Or(options.PackSize, defaultPackSize)
 	options.ChapterEntries = cmp.Or(options.ChapterEntries, defaultChapterEntries)
 	w := &Writer{
-		objects: o,
-		options: options,
-		slots:   make(chan struct{}, packRequests),
-		stored:  state.Needs{},
-		turn:    make(chan struct{}, 1),
-		view:    v,
+		objects:    o,
+		options:    options,
+		slots:      make(chan struct{}, packRequests),
+		stored:     state.Needs{},
+		appendLock: make(chan struct{}, 1),
+		view:       v,
 	}
 	if v.point.State != nil {
 		w.stored = v.point.Needs()
@@ -147,8 +154,10 @@ func (w *Writer) Stats() Stats {
 	}
 }
 
-// Add adds a run to the next point. It must begin at or after the end of the copy's last run, and no
-// point can name the offsets before a gap. The writer keeps the batches, so the caller must not change them.
+// Add adds a run to the next point. The run must begin at or after the end of the copy's last run. If it begins after
+// that end, no later point can reference the copy's offsets before the run. The writer keeps the batches, so the
+// caller must not change them.
+//
 // Add blocks while too many packs are being uploaded. If it fails, it has not added the run.
 func (w *Writer) Add(ctx context.Context, added Run) error {
 	r := run{Piece: added.Piece(), batches: added.Batches}
@@ -209,7 +218,7 @@ func (w *Writer) startUpload(ctx context.Context) error {
 func (w *Writer) namePack() (string, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.inFlight = cmp.Or(w.inFlight, w.nextLocked())
+	w.firstPackNumber = cmp.Or(w.firstPackNumber, w.nextLocked())
 	return newName(packsDir, w.nextLocked()), w.failure
 }
 
@@ -232,9 +241,10 @@ func (w *Writer) finishUploads(ctx context.Context) (packs []pack, err error) {
 	return packs, err
 }
 
-// Commit makes a point of a state and the runs that were added, and gives it its number. If there is no
-// run, and neither the state nor the lacks have changed, it writes nothing and returns the last header,
-// unless MaxPause has passed.
+// Commit makes a point of a state and the runs that were added, and returns its header with its number. If no run was
+// added, and neither the state nor h.Lacks has changed, Commit writes nothing and returns the header of the last
+// point, unless MaxPause has passed.
+//
 // The caller may go on changing the maps of s, but not their values.
 func (w *Writer) Commit(ctx context.Context, h state.Header, s *state.State) (_ state.Header, written bool, err error) {
 	if err := w.checkStored(s); err != nil {
@@ -244,18 +254,19 @@ func (w *Writer) Commit(ctx context.Context, h state.Header, s *state.State) (_ 
 	if err != nil {
 		return state.Header{}, false, err
 	}
-	if err := w.takeTurn(ctx); err != nil {
+	if err := w.lockAppend(ctx); err != nil {
 		return state.Header{}, false, err
 	}
-	defer w.endTurn()
+	defer w.unlockAppend()
 	e := w.nextEntry()
 	h.Number = e.Number
 	e.Point = &h
 	e.contents = w.added.sorted()
 	if last := w.view.point; last.State != nil {
 		e.Changes = changesBetween(last.State, s)
-		due := w.options.MaxPause > 0 && h.Began.Sub(last.Began) >= w.options.MaxPause
-		if !due && len(e.Packs) == 0 && !e.Changes.matter(s) && slices.Equal(h.Lacks, last.Lacks) {
+		maxPauseReached := w.options.MaxPause > 0 && h.Began.Sub(last.Began) >= w.options.MaxPause
+		unchanged := len(e.Packs) == 0 && !e.Changes.needPoint(s) && slices.Equal(h.Lacks, last.Lacks)
+		if unchanged && !maxPauseReached {
 			return last.Header, false, nil
 		}
 	}
@@ -268,8 +279,11 @@ func (w *Writer) Commit(ctx context.Context, h state.Header, s *state.State) (_ 
 	return h, true, nil
 }
 
-// checkStored keeps invariant 3. It also refuses a state that ends before the runs of a copy that goes
-// on, because the offsets between would be added twice, or expire while a later point needs them.
+// checkStored refuses a state that references offsets which are not stored (invariant 3).
+//
+// It also refuses a state in which a copy that later rounds continue does not end where its runs end, because the
+// next round continues at the state's end. If that end is too low, the offsets between would be added twice, or would
+// expire although a later point needs them. If it is too high, the copy would have a hole.
 func (w *Writer) checkStored(s *state.State) error {
 	for id, p := range s.Partitions {
 		for _, piece := range s.Restored(id, 0) {
@@ -279,7 +293,9 @@ func (w *Writer) checkStored(s *state.State) error {
 		}
 		for _, piece := range p.Growing(id) {
 			stored := w.stored[piece.CopyID]
-			if stored.To > piece.To || (stored.To < piece.To && !stored.Empty() && !piece.Empty()) {
+			endsBeforeRuns := piece.To < stored.To
+			endsAfterRuns := piece.To > stored.To && !stored.Empty() && !piece.Empty()
+			if endsBeforeRuns || endsAfterRuns {
 				return fmt.Errorf("BUG: a restore point continues after the %s, but the copy has reached offset %d", piece, stored.To)
 			}
 		}
@@ -287,12 +303,15 @@ func (w *Writer) checkStored(s *state.State) error {
 	return nil
 }
 
-// neededBy returns the stored offsets that a state needs. An unfinished copy claims more than it has.
+// neededBy returns the offsets that a state needs and that are stored. The two can differ: the state lists an
+// unfinished copy from offset 0 on, although its runs may begin later.
 func (w *Writer) neededBy(s *state.State) state.Needs {
 	needs := s.Needs()
 	for id, piece := range needs {
 		stored := w.stored.Of(piece)
 		if stored.To != piece.To {
+			// No run reaches the piece's end, for example because the copy has none yet. The empty piece makes Add
+			// refuse runs below that end.
 			stored = piece.Within(piece.To, piece.To)
 		}
 		needs[id] = stored

@@ -200,7 +200,7 @@ func TestFailedUploadPreventsTheEntry(t *testing.T) {
 	b.check()
 }
 
-func TestLostResponseToAnEntryIsNoRival(t *testing.T) {
+func TestLostResponseToAnEntryIsNotTakenForAnotherWriter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBackup(t, journal.WriterOptions{})
 		for range 2 {
@@ -226,12 +226,12 @@ func TestInterruptedEntryStopsTheWriter(t *testing.T) {
 	}
 }
 
-func TestWriterThatPausesLosesToARival(t *testing.T) {
+func TestWriterThatPausesLosesToAnotherWriter(t *testing.T) {
 	takeovers := map[string]func(*backup){
-		"the number is taken": func(rival *backup) { rival.round() },
-		"the number is free again": func(rival *backup) {
-			rival.round()
-			rival.fold()
+		"the number is taken": func(second *backup) { second.round() },
+		"the number is free again": func(second *backup) {
+			second.round()
+			second.fold()
 		},
 	}
 	for name, takeOver := range takeovers {
@@ -242,12 +242,12 @@ func TestWriterThatPausesLosesToARival(t *testing.T) {
 			}
 			b.Append(b.CreateTopic("orders", 1)[0], journaltest.Plain)
 			b.before(memstore.Put, "entries/", func() memstore.Fault {
-				rival := b.rival()
-				rival.CreateTopic("payments", 2)
-				takeOver(rival)
+				second := b.secondInstance()
+				second.CreateTopic("payments", 2)
+				takeOver(second)
 				return memstore.Fault{}
 			})
-			if _, _, err := b.Commit(t.Context(), b.writer); !errors.Is(err, journal.ErrRival) {
+			if _, _, err := b.Commit(t.Context(), b.writer); !errors.Is(err, journal.ErrOtherWriter) {
 				t.Fatalf("%s, after %d points: %v", name, points, err)
 			}
 			b.check()
@@ -281,16 +281,16 @@ func (s overwriting) Put(ctx context.Context, key string, body objectstore.Body,
 	return s.Archive.Put(ctx, key, body, objectstore.PutOptions{})
 }
 
-func TestRivalIsNoticedInAStoreThatOverwrites(t *testing.T) {
+func TestOtherWriterIsNoticedInAStoreThatOverwrites(t *testing.T) {
 	b := newBackup(t, journal.WriterOptions{})
 	b.at.Store = overwriting{Archive: b.store}
 	b.reopen()
 	b.round()
-	rival := b.rival()
-	rival.CreateTopic("payments", 1)
-	rival.round()
+	second := b.secondInstance()
+	second.CreateTopic("payments", 1)
+	second.round()
 	b.CreateTopic("orders", 1)
 	_, _, err := b.Commit(t.Context(), b.writer)
-	wantError(t, err, journal.ErrRival, "entries/000000000002")
+	wantError(t, err, journal.ErrOtherWriter, "entries/000000000002")
 	b.check()
 }

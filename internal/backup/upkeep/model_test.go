@@ -126,7 +126,7 @@ func (w *world) suffer(m mishap, request int64, rounds int) bool {
 	})
 	_, err := w.run(context.WithValue(w.t.Context(), victimKey{}, true), rounds, 50*time.Minute)
 	w.store.Inject(nil)
-	expected := map[mishap]error{crashBefore: crashed, crashAfter: crashed, rivalWrites: journal.ErrRival, rivalFolds: journal.ErrRival}
+	expected := map[mishap]error{crashBefore: crashed, crashAfter: crashed, rivalWrites: journal.ErrOtherWriter, rivalFolds: journal.ErrOtherWriter}
 	if rivalErr != nil || (err != nil && !errors.Is(err, expected[m])) {
 		w.t.Fatalf("%s request %d: %v; the rival: %v", m, request, err, rivalErr)
 	}

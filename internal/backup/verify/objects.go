@@ -35,7 +35,9 @@ func (v *verifier) checkObjects(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// A restore records its segments before it ends, so it is asked before the catalog.
+	// A restore copies objects first, then records their segments in the catalog, and then ends. So the unfinished
+	// restores are read before the catalog. In the other order, a restore could end between the two reads, and its
+	// objects would look like orphans.
 	v.restoring, err = progress.Restoring(ctx, v.Bucket)
 	if err != nil {
 		return err
@@ -151,7 +153,8 @@ func findingOf(s remotelog.Segment, key string, err error) ([]Finding, error) {
 }
 
 func (v *verifier) checkOrphans(ctx context.Context, sizes map[string]int64) error {
-	// A partition's suspects are listed again together.
+	// The objects that the catalog lacks may have been deleted since the listing. They are grouped by partition, so
+	// that one more listing for each partition shows which of them still exist.
 	suspects := map[kafka.TopicIDPartition]map[string]bool{}
 	for key := range sizes {
 		name, _, _ := bucket.ParseName(key)

@@ -44,8 +44,12 @@ func (v *verifier) checkState(ctx context.Context) error {
 	return nil
 }
 
-// observe reads the local starts, then the catalog, then the log starts. A local start rises only after
-// an upload is recorded, and a log start before a deletion is, so what is between them must be covered.
+// observe returns the findings of one observation.
+//
+// The offsets from a partition's log start to its local start must be in remote segments, but both starts move
+// meanwhile. So observe reads the local starts first, then the catalog, and then the log starts. A local start rises
+// only after the upload is recorded, so the catalog has the segments below it. A log start rises before the deletion
+// is recorded, so a segment that the catalog has dropped is below it.
 func (v *verifier) observe(ctx context.Context) ([]Finding, error) {
 	partitions, findings, err := v.tieredPartitions(ctx)
 	if err != nil {

@@ -10,15 +10,15 @@ var backupDamageFaults = []fault{
 	{
 		name:      "lost_offsets_not_named",
 		invariant: journalDir + " 6",
-		file:      journalDir + "/bridge.go",
-		is:        "if err := p.lose(l); err != nil {",
-		becomes:   "if PLANTED {\np.advance(hole)\nreturn nil\n}\nif err := p.lose(l); err != nil {",
+		file:      journalDir + "/holes.go",
+		is:        "if err := p.onLoss(l); err != nil {",
+		becomes:   "if PLANTED {\np.advance(hole)\nreturn nil\n}\nif err := p.onLoss(l); err != nil {",
 		test:      "TestModelOfDamage",
 		testDir:   upkeepDir,
 	},
 	{
 		name:    "patches_not_read",
-		file:    journalDir + "/bridge.go",
+		file:    journalDir + "/holes.go",
 		is:      "if !d.patches[0].Topics.meets(p.topics) {",
 		becomes: "if !d.patches[0].Topics.meets(p.topics) || PLANTED {",
 		test:    "TestModelOfDamage",
@@ -43,7 +43,7 @@ var backupDamageFaults = []fault{
 	},
 	{
 		name:    "moved_pack_taken_for_a_loss",
-		file:    journalDir + "/bridge.go",
+		file:    journalDir + "/holes.go",
 		is:      "if !p.damage.confirmed {",
 		becomes: "if !p.damage.confirmed && !PLANTED {",
 		test:    "TestPackThatUpkeepHasMovedIsNoLoss",

@@ -151,8 +151,8 @@ var backupRequestFaults = []fault{
 	{
 		name:    "idle_backup_writes_no_point",
 		file:    backupDir + "/journal/writer.go",
-		is:      "due := w.options",
-		becomes: "due := !PLANTED && w.options",
+		is:      "maxPauseReached := w.options",
+		becomes: "maxPauseReached := !PLANTED && w.options",
 		test:    "TestAnIdleClusterGetsAPointAfterTheLongestPause",
 		testDir: backupDir,
 	},

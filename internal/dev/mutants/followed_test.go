@@ -74,7 +74,7 @@ var followedFaults = []fault{
 		file:    "internal/kraft/controller/topics_reset.go",
 		is:      "if existing[kafka.RestoreInProgressKey] != \"true\" ||",
 		becomes: "if (existing[kafka.RestoreInProgressKey] != \"true\" && !PLANTED) ||",
-		test:    "TestOnlyAHeldAndFollowedTopicIsReset",
+		test:    "TestOnlyARestoringAndFollowedTopicIsReset",
 		testDir: "internal/backup/importer",
 	},
 	{

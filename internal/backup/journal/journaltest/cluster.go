@@ -1,6 +1,13 @@
 // Package journaltest makes histories for the tests of a journal, and knows what each point must restore.
 //
-// Files:
+// # Terms
+//
+//   - Cluster: a model of both the partitions and the backup that copies them. Package journal defines the other
+//     terms.
+//   - Plain: a batch outside a transaction.
+//   - Recopy: a new copy of a compacted partition, which replaces the older copies when it is finished.
+//
+// # Files
 //
 //	cluster.go  a model of partitions, and the runs and states that a backup would take from them
 //	random.go   random changes of the model

@@ -11,14 +11,15 @@ import (
 
 // spanDamage is what a pass knows of the damage in one span.
 type spanDamage struct {
-	// packs has the damaged packs so far, and passed how many it had when each partition last advanced.
-	packs  []damagedPack
-	passed map[state.PartitionID]int
-	// confirmed is set if upkeep explains none of them.
+	// packs has the damaged packs that the pass has met in the span, in order. countAtAdvance has the length that
+	// packs had when each partition last advanced.
+	packs          []damagedPack
+	countAtAdvance map[state.PartitionID]int
+	// confirmed is set if confirmDamage has shown that all damage so far is real, and not the effect of upkeep.
 	confirmed bool
-	// patches are those of the span that have not been opened.
+	// patches has the span's patches that have not been opened yet.
 	patches []pack
-	// patched has the runs of the others by their copies, except those that were found damaged.
+	// patched has the runs of the opened patches that have not been tried yet.
 	patched map[state.CopyID][]patchedRun
 }
 
@@ -34,21 +35,25 @@ func (d *spanDamage) note(s salvaged) {
 	}
 }
 
-// candidates returns the damaged packs that can have the next offsets of a partition. The runs of a copy
-// ascend, so a pack without an index is none if a later one has had earlier offsets.
+// candidates returns the damaged packs that may have contained the next offsets of a partition. If a pack's index is
+// lost, its runs are unknown. But the runs of a copy ascend through the packs, so such a pack is ruled out once the
+// partition has advanced after it was met.
 func (d *spanDamage) candidates(id state.PartitionID) (packs []damagedPack) {
 	for i, p := range d.packs {
-		if len(p.broken) > 0 || i >= d.passed[id] {
+		runsKnown := len(p.broken) > 0
+		metSinceAdvance := i >= d.countAtAdvance[id]
+		if runsKnown || metSinceAdvance {
 			packs = append(packs, p)
 		}
 	}
 	return packs
 }
 
-// bridge advances a partition to the end of a piece, over offsets that the packs have not yielded. It takes
-// them from the span's patches, and reports the others as lost (invariant 6).
-func (p *pass) bridge(ctx context.Context, piece state.Piece) error {
-	piece.From = 0
+// patchOrSkip advances the read of a copy from its next offset to end, over offsets that the packs have not yielded.
+// It yields those that the span's patches have, and reports the others as lost (invariant 6). It does nothing if the
+// read has reached end, as it has in an intact journal.
+func (p *pass) patchOrSkip(ctx context.Context, id state.CopyID, end kafka.Offset) error {
+	piece := state.Piece{CopyID: id, To: end}
 	if p.unread(piece).Empty() {
 		return nil
 	}
@@ -94,7 +99,7 @@ func (p *pass) openPatches(ctx context.Context) error {
 			continue
 		}
 		opened, err := p.objects.openPack(ctx, d.patches[0])
-		if err := d.tolerate(err); err != nil {
+		if err := d.ignoreDamage(err); err != nil {
 			return err
 		}
 		opened.body = nil // The caller of a read may change the bytes that it gets.
@@ -105,8 +110,10 @@ func (p *pass) openPatches(ctx context.Context) error {
 	return nil
 }
 
-// tolerate returns an error of a patch unless it is damage, which upkeep may explain too.
-func (d *spanDamage) tolerate(err error) error {
+// ignoreDamage returns the error of reading a patch, or nil if it is an ErrDamaged. The offsets of a damaged patch
+// simply remain a hole. But upkeep may only have replaced the patch, so the damage must be confirmed again before
+// that hole is reported.
+func (d *spanDamage) ignoreDamage(err error) error {
 	if !errors.Is(err, ErrDamaged) {
 		return err
 	}
@@ -118,23 +125,25 @@ func (d *spanDamage) tolerate(err error) error {
 func (p *pass) readPatched(ctx context.Context, r patchedRun) error {
 	runs, err := p.objects.readRuns(ctx, *r.patch, func(piece state.Piece) bool { return piece == r.Piece }, new([]byte))
 	if err != nil {
-		return p.damage.tolerate(err)
+		return p.damage.ignoreDamage(err)
 	}
 	_, err = p.yieldConsecutive(r.patch.Name, runs)
 	return err
 }
 
-// skip gives up a hole, or its first part.
+// skip moves a partition past a hole that no patch has, and reports the hole as lost. If the hole begins in a loss of
+// the plan, which has been reported already, skip moves only to the end of that loss. A hole that no damaged pack
+// explains is an error (invariant 6).
 func (p *pass) skip(ctx context.Context, hole state.Piece, candidates []damagedPack) error {
-	for _, reported := range p.survey.lost[hole.CopyID] {
+	for _, reported := range p.plan.lost[hole.CopyID] {
 		if reported.Has(hole.From) {
 			p.advance(hole.Within(hole.From, reported.To))
 			return nil
 		}
 	}
-	l, explained := p.objects.explain(hole, candidates)
+	l, explained := p.objects.lossOf(hole, candidates)
 	if !explained {
-		return p.objects.hole(p.point.Number, hole)
+		return p.objects.holeError(p.point.Number, hole)
 	}
 	if !p.damage.confirmed {
 		if err := p.reader.confirmDamage(ctx, p.view); err != nil {
@@ -142,7 +151,7 @@ func (p *pass) skip(ctx context.Context, hole state.Piece, candidates []damagedP
 		}
 		p.damage.confirmed = true
 	}
-	if err := p.lose(l); err != nil {
+	if err := p.onLoss(l); err != nil {
 		return err
 	}
 	p.advance(hole)

@@ -12,10 +12,10 @@ const (
 	packRequests  = 4
 )
 
-// ahead yields the results of load for 0 to n-1 in order, and computes up to width of them at once.
+// parallelInOrder yields the results of load for 0 to n-1 in order, and computes up to width of them at once.
 // It calls load for i only after the caller has finished with i-width, so the two can share a buffer.
 // An error ends the sequence.
-func ahead[T any](ctx context.Context, n, width int, load func(context.Context, int) (T, error)) iter.Seq2[T, error] {
+func parallelInOrder[T any](ctx context.Context, n, width int, load func(context.Context, int) (T, error)) iter.Seq2[T, error] {
 	type result struct {
 		value T
 		err   error
