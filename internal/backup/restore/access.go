@@ -46,8 +46,10 @@ func applies(acl client.ACL, topic string) bool {
 	return acl.ResourceName == topic || acl.ResourceName == "*"
 }
 
-// wantedACLs returns all ACLs of the backup, or those that applied to the selected topics. These become
-// literal ACLs of the new names, so that they cover those and no other topic of the target.
+// wantedACLs returns the ACLs that the target should get. For the whole cluster, those are all ACLs of the point.
+// For selected topics, they are the ACLs that applied to those topics. A prefix or a wildcard could also open
+// other topics of the target, so each becomes a literal ACL of the topic's name in the target. A promotion keeps
+// them as they are.
 func (p *Plan) wantedACLs() []client.ACL {
 	var wanted []client.ACL
 	for _, saved := range p.point.Access.ACLs {
@@ -60,7 +62,8 @@ func (p *Plan) wantedACLs() []client.ACL {
 			continue
 		}
 		for _, t := range p.Topics {
-			// A standby has the source's ACLs as they are. A literal copy would outlast their revocation.
+			// A standby follows the source's ACLs unchanged. If the source revoked this ACL later, the standby
+			// would delete it too, but would keep a literal copy of it.
 			if applies(acl, t.Source) && p.options.Promotion != nil {
 				wanted = append(wanted, acl)
 			} else if applies(acl, t.Source) {
@@ -71,16 +74,20 @@ func (p *Plan) wantedACLs() []client.ACL {
 	return wanted
 }
 
-// planACLsInPlace gives topics that return to their own cluster the ACLs that their old names have
-// there now. ACLs outlive their topic, and those of the backup could grant what has been revoked since.
+// planACLsInPlace plans the ACLs of selected topics that return to their own cluster. Deleting a topic does not
+// delete its ACLs, so the cluster still has the current ones, whereas those of the backup could grant what has
+// been revoked since. No ACL of the backup is therefore restored. A topic that gets a new name gets literal copies
+// of the current ACLs of its old name.
 func (p *Plan) planACLsInPlace(present []client.ACL) {
 	for _, t := range p.Topics {
 		for _, acl := range present {
 			copied := literal(acl, t.Name)
-			if applies(acl, t.Source) && !applies(acl, t.Name) && !slices.Contains(present, copied) && !slices.Contains(p.access.acls, copied) {
+			coversOnlyOldName := applies(acl, t.Source) && !applies(acl, t.Name)
+			if coversOnlyOldName && !slices.Contains(present, copied) && !slices.Contains(p.access.acls, copied) {
 				p.access.acls = append(p.access.acls, copied)
 			}
-			if applies(acl, t.Name) && !applies(acl, t.Source) && !slices.Contains(present, literal(acl, t.Source)) && !t.exists {
+			coversOnlyNewName := applies(acl, t.Name) && !applies(acl, t.Source)
+			if coversOnlyNewName && !slices.Contains(present, literal(acl, t.Source)) && !t.createdEarlier {
 				p.warn("An ACL that does not apply to topic %s applies to %s: %s", t.Source, t.Name, acl)
 			}
 		}

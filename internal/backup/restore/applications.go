@@ -32,7 +32,7 @@ func (p *Plan) warnOfStreamsApplications() {
 	for _, group := range slices.Sorted(maps.Keys(inputs)) {
 		found := false
 		// A generation reads its topics at different moments.
-		consistent := p.point.index == nil
+		consistent := !p.point.isGeneration()
 		for _, id := range internal {
 			if isStreamsTopic(group, p.point.Topics[id].Name) {
 				found = true
@@ -61,7 +61,8 @@ func isStreamsTopic(application, topic string) bool {
 func (t *Topic) addConnector(r *record.Record) {
 	var key []json.RawMessage
 	var name string
-	isPair := bytes.HasPrefix(r.Key, []byte(`["`)) && r.Value != nil && json.Unmarshal(r.Key, &key) == nil && len(key) == 2
+	mayBeSourceOffset := bytes.HasPrefix(r.Key, []byte(`["`)) && r.Value != nil
+	isPair := mayBeSourceOffset && json.Unmarshal(r.Key, &key) == nil && len(key) == 2
 	if isPair && bytes.HasPrefix(key[1], []byte("{")) && json.Unmarshal(key[0], &name) == nil {
 		t.connectors[name] = true
 	}

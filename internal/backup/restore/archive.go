@@ -23,6 +23,13 @@ type point struct {
 	index *generation.Index
 }
 
+// isGeneration reports whether the point is in the format of 0.3, and not one of the journal.
+func (p point) isGeneration() bool { return p.index != nil }
+
+// isOfContinuousBackup reports whether "barnabas backup" took the point, and not "cluster backup". Only the
+// continuous backup lets its user choose the topics.
+func (p point) isOfContinuousBackup() bool { return p.Cluster.Chosen }
+
 func noPoint() point { return point{Point: state.Point{State: state.New()}} }
 
 // archive is the restore points of a bucket: the generations of 0.3, and a journal.
@@ -33,10 +40,10 @@ type archive struct {
 	// journal is nil if journalErr says why. A damaged journal does not hide the generations.
 	journal    *journal.Reader
 	journalErr error
-	// damage is set if journal ends before a damaged entry.
-	damage error
-	// lose gets the offsets of damaged objects that a read meets. If it is nil, they are an error.
-	lose func(journal.Loss) error
+	// damageErr is set if journal ends before a damaged entry.
+	damageErr error
+	// onLoss gets the offsets of damaged objects that a read meets. If it is nil, they are an error.
+	onLoss func(journal.Loss) error
 }
 
 func openArchive(ctx context.Context, b *bucket.Bucket) (a *archive, err error) {
@@ -57,7 +64,7 @@ func openArchive(ctx context.Context, b *bucket.Bucket) (a *archive, err error) 
 	if err != nil {
 		return nil, err
 	}
-	return &archive{bucket: b, generations: a.generations, journal: intact, damage: a.journalErr}, nil
+	return &archive{bucket: b, generations: a.generations, journal: intact, damageErr: a.journalErr}, nil
 }
 
 func (a *archive) hasJournal() bool { return !errors.Is(a.journalErr, journal.ErrNoBackup) }
@@ -119,8 +126,10 @@ func (a *archive) at(ctx context.Context, when time.Time) (point, error) {
 	return older, err
 }
 
-// preferLaterGeneration returns the later of a journal's point and the newest generation that matches. 0.3 does
-// not see the journal, and goes on beside it or after a downgrade. It has no continuous backup to replace.
+// preferLaterGeneration returns the later of a journal's point and the newest generation that matches. Barnabas
+// 0.3 does not see the journal, so its "cluster backup" goes on writing generations beside the journal, or after a
+// downgrade. A point of the continuous backup always wins, because 0.3 has no such backup, and a generation lacks
+// most of its records.
 func (a *archive) preferLaterGeneration(ctx context.Context, p state.Point, matches func(point) bool) (point, error) {
 	if p.Cluster.Chosen {
 		return point{Point: p}, nil
@@ -151,7 +160,7 @@ func (a *archive) lastComplete(ctx context.Context, p point) (began time.Time, e
 	if len(p.Lacks) == 0 {
 		return p.Began, nil
 	}
-	if p.index != nil {
+	if p.isGeneration() {
 		older, _, err := a.findGeneration(ctx, func(g point) bool { return g.Number < p.Number && len(g.Lacks) == 0 })
 		return older.Began, err
 	}
@@ -172,12 +181,13 @@ func (a *archive) lastComplete(ctx context.Context, p point) (began time.Time, e
 	return began, nil
 }
 
-// read passes the batches of some partitions to take, which must not keep them. They may begin below from.
+// read passes the batches of some partitions to take, which must not keep them. The first batch of a partition may
+// begin below its offset in from.
 func (a *archive) read(ctx context.Context, p point, from map[state.PartitionID]kafka.Offset, take func(state.PartitionID, []byte) error) error {
 	if len(from) == 0 {
 		return nil
 	}
-	if p.index != nil {
+	if p.isGeneration() {
 		for id := range from {
 			batches, err := p.index.Batches(ctx, a.bucket, id)
 			if err == nil {
@@ -190,8 +200,8 @@ func (a *archive) read(ctx context.Context, p point, from map[state.PartitionID]
 		return nil
 	}
 	all := a.journal.Read(ctx, p.Point, from)
-	if a.lose != nil {
-		all = a.journal.ReadAround(ctx, p.Point, from, a.lose)
+	if a.onLoss != nil {
+		all = a.journal.ReadAround(ctx, p.Point, from, a.onLoss)
 	}
 	for runs, err := range all {
 		if err != nil {
@@ -248,3 +258,8 @@ func eachRecord(batches []byte, take func(*record.Record) error) error {
 }
 
 func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+
+// formatExactTime rounds up to a millisecond, so that the time of a point selects that point.
+func formatExactTime(t time.Time) string {
+	return t.Add(time.Millisecond - 1).UTC().Format("2006-01-02T15:04:05.000Z")
+}

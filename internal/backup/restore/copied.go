@@ -46,7 +46,7 @@ func (p *Plan) planCopiedRecords(ctx context.Context) error {
 	}
 	if p.options.Promotion != nil {
 		p.countPromoted(copied)
-	} else if len(copied) > 0 && p.point.index == nil {
+	} else if len(copied) > 0 && !p.point.isGeneration() {
 		if err := p.measure(ctx, copied); err != nil {
 			return err
 		}
@@ -56,7 +56,7 @@ func (p *Plan) planCopiedRecords(ctx context.Context) error {
 			t.warn("Topic %s has Connect's configurations, with any passwords in them. A worker that uses it starts their connectors.", t.Name)
 		}
 		// A generation has only small topics, and does not know their roles.
-		if p.point.index == nil && t.saved.Role != state.Schemas && t.saved.Role != state.ConnectOffsets {
+		if !p.point.isGeneration() && t.saved.Role != state.Schemas && t.saved.Role != state.ConnectOffsets {
 			continue
 		}
 		p.options.Progress("reading the records of %s", t.Source)
@@ -91,10 +91,10 @@ func (p *Plan) scan(ctx context.Context, t *Topic) error {
 		return nil
 	})
 	t.allowForLostSchemas(lost)
-	if !t.exists && err == nil {
+	if !t.createdEarlier && err == nil {
 		t.damage = lost
 	}
-	if p.point.index != nil {
+	if p.point.isGeneration() {
 		t.Records = records
 		t.Bytes = size
 		p.checkOldest(t, oldest)
@@ -138,8 +138,8 @@ const sampleBytes = 2 << 20
 // errSampled ends a read that has given all that was wanted.
 var errSampled = errors.New("all partitions are sampled")
 
-// sampleOldest checks the age of the first batch of some partitions. One partition stands for its
-// topic, because each can take a download of its own.
+// sampleOldest warns of the topics whose first batch is older than their retention. It reads one partition of each
+// topic, because every further partition can cost another download.
 func (p *Plan) sampleOldest(ctx context.Context, samples map[state.PartitionID]*Topic, sizes map[state.PartitionID]int64) error {
 	heads := point{Point: state.Point{Header: p.point.Header, State: p.point.Clone()}}
 	from := map[state.PartitionID]kafka.Offset{}

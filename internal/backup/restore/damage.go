@@ -25,11 +25,11 @@ type damage struct {
 	reported []string
 }
 
-// lostRange is the offsets from From to To, which is exclusive. The JSON is that of a gap receipt.
+// lostRange is the offsets from From to To, which is exclusive. Its JSON is stored as a part of skippedRanges.
 type lostRange struct {
 	From kafka.Offset `json:"from"`
 	To   kafka.Offset `json:"to"`
-	// AbortsUnknown is that of journal.Loss.
+	// AbortsUnknown is set if it is unknown which transactions were aborted in the range.
 	AbortsUnknown bool `json:"abortsUnknown,omitempty"`
 	// objects is empty if an earlier run has left the range out.
 	objects []string
@@ -78,10 +78,10 @@ func (d *damage) offsets() (n int64) {
 	return n
 }
 
-// skipping returns an archive whose reads pass the offsets of damaged objects to lose, and go on unless that fails.
-func (a *archive) skipping(lose func(journal.Loss) error) *archive {
+// skipping returns an archive whose reads pass the offsets of damaged objects to onLoss, and go on unless that fails.
+func (a *archive) skipping(onLoss func(journal.Loss) error) *archive {
 	skipping := *a
-	skipping.lose = lose
+	skipping.onLoss = onLoss
 	return &skipping
 }
 
@@ -93,19 +93,22 @@ func noteInto(d *damage) func(journal.Loss) error {
 	}
 }
 
-// findDamage finds the lost offsets of the topics that show without reading the records. Those of a topic
-// that an earlier run has created are the ones that this run has left out. It may have restored others that are lost today.
+// findDamage finds the lost offsets that show without reading the records, such as those of a missing object.
+//
+// It does not search the backup for a topic that an earlier run has created, because that run may have restored
+// records whose object has been lost since. The lost offsets of such a topic are the ones that the earlier run
+// recorded as skipped.
 func (p *Plan) findDamage(ctx context.Context) error {
-	if p.Generation == 0 || p.point.index != nil {
+	if p.Generation == 0 || p.point.isGeneration() {
 		return nil
 	}
-	if err := p.readGapReceipts(ctx); err != nil {
+	if err := p.readSkippedRanges(ctx); err != nil {
 		return err
 	}
 	topics := map[state.ID]*Topic{}
 	from := map[state.PartitionID]kafka.Offset{}
 	for _, t := range p.Topics {
-		if t.Kind != state.Copied || t.exists {
+		if t.Kind != state.Copied || t.createdEarlier {
 			continue
 		}
 		topics[t.id] = t
@@ -121,12 +124,16 @@ func (p *Plan) findDamage(ctx context.Context) error {
 	for _, l := range losses {
 		topics[l.Topic].damage.add(l)
 	}
-	return fromError(err)
+	return sourceError(err)
 }
 
-// planDamage turns the lost offsets of a topic into losses, or into problems without AllowGaps (invariant 3).
+// planDamage reports the lost offsets of a topic. They are problems unless the operator accepts them with AllowGaps,
+// which makes them losses (invariant 3).
+//
+// For a topic of an earlier run they are losses even without AllowGaps. That run has already skipped them with the
+// operator's consent, and only deleting the topic and restoring it again can bring them back.
 func (p *Plan) planDamage(t *Topic) {
-	if p.options.AllowGaps || t.exists {
+	if p.options.AllowGaps || t.createdEarlier {
 		t.Missing += t.damage.offsets()
 		t.damage.reported = p.describeDamage(t)
 		for _, text := range t.damage.reported {
@@ -180,18 +187,24 @@ func describeRanges(partition int32, ranges []lostRange) string {
 	return fmt.Sprintf("%s, because these objects are missing or damaged: %s", text, strings.Join(objects, ", "))
 }
 
-// readCopied is archive.read for the records that an execution writes. It records each loss in the target
-// before a later batch can get there, so that no run reports success over it (invariant 9). The offsets that
-// an earlier run has left out stay out, even if their object is back: the receipts then remain true, and
-// records at new offsets keep their numbers. mayLose may refuse a loss, or be nil.
+// readCopied is archive.read for the records that an execution writes. Unless checkLoss is nil, it is asked about
+// each new loss, and can refuse it with an error.
+//
+// A continued restore does not read again the records that the target has, so it would not meet a damaged object
+// that an interrupted run has skipped, and would report success. Each loss is therefore recorded in the target
+// before any later batch is written (invariant 9).
+//
+// Offsets that an earlier run has skipped stay out, even if their object has been put back. Otherwise the recorded
+// ranges would be wrong, and a restore at new offsets would number the later records differently from the earlier
+// run.
 func (e *execution) readCopied(ctx context.Context, topics []*Topic, from map[state.PartitionID]kafka.Offset,
-	mayLose func(state.PartitionID) error, take func(state.PartitionID, []byte) error) error {
+	checkLoss func(state.PartitionID) error, take func(state.PartitionID, []byte) error) error {
 	byID := map[state.ID]*Topic{}
 	for _, t := range topics {
 		byID[t.id] = t
 	}
 	defer e.updateLosses(topics)
-	lose := func(l journal.Loss) error {
+	onLoss := func(l journal.Loss) error {
 		t := byID[l.Topic]
 		if slices.ContainsFunc(t.skipped.lost[l.Partition], func(r lostRange) bool { return r.covers(l) }) {
 			return nil
@@ -199,15 +212,15 @@ func (e *execution) readCopied(ctx context.Context, topics []*Topic, from map[st
 		if !e.options.AllowGaps {
 			return fmt.Errorf("%w; it held the %s. %s", l.Cause, e.point.Describe(l.Piece), allowGapsAdvice)
 		}
-		if mayLose != nil {
-			if err := mayLose(l.PartitionID); err != nil {
+		if checkLoss != nil {
+			if err := checkLoss(l.PartitionID); err != nil {
 				return fmt.Errorf("%w; it held the %s, and %w", l.Cause, e.point.Describe(l.Piece), err)
 			}
 		}
 		t.skipped.add(l)
-		return e.writeGapReceipt(ctx, t, l.Partition)
+		return e.writeSkippedRanges(ctx, t, l.Partition)
 	}
-	return e.archive.skipping(lose).read(ctx, e.point, from, func(id state.PartitionID, batches []byte) error {
+	return e.archive.skipping(onLoss).read(ctx, e.point, from, func(id state.PartitionID, batches []byte) error {
 		batches, err := dropBatches(batches, byID[id.Topic].skipped.lost[id.Partition])
 		if err != nil || len(batches) == 0 {
 			return err

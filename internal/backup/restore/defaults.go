@@ -13,8 +13,8 @@ import (
 	"barnabas/client"
 )
 
-// isOfMachines reports whether a broker's key names the addresses, files or plug-ins of the old cluster.
-func isOfMachines(key string) bool {
+// isHostSpecific reports whether a broker's key names the addresses, files or plug-ins of the old cluster.
+func isHostSpecific(key string) bool {
 	parts := []string{"listener", "ssl.", "sasl.", ".dir", ".class", "reporters", ".overrides", "throttled", "config.providers"}
 	return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(strings.ReplaceAll(key, ".dirty", ""), part) })
 }
@@ -47,7 +47,7 @@ func (p *Plan) planDefaults(ctx context.Context) error {
 		switch {
 		case set && current == saved.Defaults[key]:
 			continue
-		case isOfMachines(key):
+		case isHostSpecific(key):
 			reason = "it is tied to the old machines"
 		case readErr != nil:
 			reason = "the target's defaults cannot be read: " + readErr.Error()
@@ -67,8 +67,8 @@ func (p *Plan) planDefaults(ctx context.Context) error {
 			reason = "the target refuses it: " + err.Error()
 			cause = err
 		}
-		// A target that forbids a default has decided against it. One that has failed has not, so the
-		// restore is not complete, and the next run tries again.
+		// If the target forbids a default, its operator has decided against it, and a warning is enough. An
+		// internal error of the target is no such decision. It counts as a loss, and the next run tries again.
 		report := p.warn
 		if errors.Is(cause, kerr.UnknownServerError) && p.options.Promotion != nil {
 			return fmt.Errorf("check the default %s: %w", key, cause) // A finished promotion has no next run.

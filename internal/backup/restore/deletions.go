@@ -15,9 +15,9 @@ import (
 const (
 	// maxNamedDeletions limits the deleted topics that a plan names.
 	maxNamedDeletions = 10
-	// accidentAge is how long the deletion of most topics counts as a loss. It is less than a day, so that
+	// massDeletionWindow is how long the deletion of most topics counts as a loss. It is less than a day, so that
 	// a cluster which is cleared every night does not always have one.
-	accidentAge = 12 * time.Hour
+	massDeletionWindow = 12 * time.Hour
 	// establishedAge is the age from which a topic is not taken for a temporary one.
 	establishedAge = time.Hour
 	// burstPause is the longest pause between the deletions of one script.
@@ -41,7 +41,9 @@ func (p *Plan) describeDeletions(ctx context.Context) error {
 		return nil
 	}
 	if promotion := p.options.Promotion; promotion != nil {
-		// The promotion names them itself. One that an operator has removed from the standby was no accident.
+		// The report of the promotion names the deleted topics, so only the check remains. A topic that the
+		// standby does not have any more is left out of it: an operator who removes it there confirms the
+		// deletion.
 		return p.checkMassDeletion(ctx, slices.DeleteFunc(deletions, func(d deletion) bool { return !promotion.Deleted[d.id] }))
 	}
 	var named []string
@@ -88,10 +90,12 @@ func restoredInto(p point) map[restoredTopic]bool {
 	return restored
 }
 
-// checkMassDeletion reports a loss if the cluster has recently lost most of its established topics. The
-// user then hardly means the newest point.
+// checkMassDeletion reports a loss if one recent burst of deletions has removed more than half of the established
+// topics. Suppose that a script deletes most topics by mistake. The backup records that within seconds, so its
+// newest point lacks them. A user who restores without choosing a point almost certainly wants the cluster as it
+// was before, and must not be told that all went well.
 func (p *Plan) checkMassDeletion(ctx context.Context, deletions []deletion) error {
-	burst := largestBurst(slices.DeleteFunc(deletions, func(d deletion) bool { return p.point.Began.Sub(d.Noticed) > accidentAge }))
+	burst := largestBurst(slices.DeleteFunc(deletions, func(d deletion) bool { return p.point.Began.Sub(d.Noticed) > massDeletionWindow }))
 	if len(burst) == 0 {
 		return nil
 	}
@@ -101,7 +105,7 @@ func (p *Plan) checkMassDeletion(ctx context.Context, deletions []deletion) erro
 		return nil
 	}
 	if err != nil {
-		return fromError(err)
+		return sourceError(err)
 	}
 	gone := slices.DeleteFunc(burst, func(d deletion) bool { return !slices.Contains(established, d.id) })
 	if 2*len(gone) > len(established) && p.options.Promotion != nil {
@@ -114,8 +118,9 @@ func (p *Plan) checkMassDeletion(ctx context.Context, deletions []deletion) erro
 	return nil
 }
 
-// establishedAt returns a point, and its selected topics that have had records and are no temporary ones.
-// Those existed establishedAge earlier, or when a younger backup began. If none did, all count.
+// establishedAt loads a point, and returns its established topics: the selected ones that have had records, and
+// that existed establishedAge earlier, or at the oldest point if the backup is younger. That keeps temporary
+// topics from counting. If no topic is that old, all selected topics that have had records count.
 func (p *Plan) establishedAt(ctx context.Context, number int64) (at point, established []state.ID, err error) {
 	at, err = p.archive.load(ctx, number)
 	if err != nil {

@@ -1,7 +1,43 @@
 // Package restore brings a restore point, or some of its topics, back into a cluster. NewPlan only
 // reads, and Plan.Execute makes the changes. docs/design/backup.md explains the import.
 //
-// Invariants:
+// # Terms
+//
+//   - The source is the bucket that has the backup, or remote segments. The target is the cluster that is restored
+//     into. A restore is in place if the target is the cluster that the backup was taken of.
+//   - A point is a restore point: the state of the cluster that one round of the backup has recorded. The journal
+//     has the points of current releases, and a generation is a point in the format of 0.3. Options.Generation and
+//     Plan.Generation are the number of either kind. The continuous backup is "barnabas backup", whereas
+//     "cluster backup" takes one point each time it is run.
+//   - A topic is copied if the backup has its records, tiered if they are in remote segments, and unprotected if
+//     neither has them.
+//   - A position is a committed offset of a consumer group, or a start offset of a share group.
+//   - A problem of a plan prevents its execution. A loss is a warning that names something which is not restored. A
+//     note only describes the result.
+//   - A run is one execution of a plan. An earlier run is one whose topics the target has, finished or not, and
+//     their origin is the point and the topic that they came from.
+//   - An import appends batches at their original offsets. A held topic is closed to clients while it gets imports,
+//     and releasing it opens it. A target that cannot import gets the records from a producer, at new offsets.
+//   - An incarnation is one of the topics that have had the same name, each with its own id.
+//   - An offset is issued once the original cluster has given it to a record, even if that record is not restored.
+//   - A gap is a range of offsets without restored records. Options.AllowGaps and gapsGroup concern only the gaps
+//     that a missing or damaged object leaves. The others are the unused offsets between the last restored record
+//     and the first new one.
+//   - A margin is a gap that the user asks for above the highest issued offset that the backup knows, so that new
+//     records do not reuse the offsets that it has not seen.
+//   - A progress.Extent has the offsets at which a restored partition starts, its records end, and new records
+//     begin.
+//   - A history is one sequence of records that a partition has had. A truncation begins another.
+//   - A piece is a remote segment that is restored, up to the offset at which it leaves the chosen history.
+//   - A consistent cut is a point for which the backup has read all partitions to their ends (state.Header.IsCut).
+//   - An outage is a period without a consistent cut that contains the requested time. Its base is the last point
+//     up to that time. A cut by time adds the records of a later point to the base, as far as their timestamps show
+//     that they are from before the time. A record is ambiguous if its timestamp does not show that.
+//   - A transaction is undecided if it committed while a point was taken, and the backup could not match its parts.
+//   - A placement works out the offset of one group in one partition, in a restore of groups.
+//   - A promotion is a restore that finishes and releases the held topics of a standby.
+//
+// # Invariants
 //
 //  1. Nothing in the source is written or deleted.
 //  2. A partition gets the records of one history, each at its offset if the target can import.
@@ -18,29 +54,29 @@
 //  12. A restore of the whole cluster names the deleted topics, and does not succeed without most or all of them.
 //  13. An imported partition continues above its margin, and a group that had read everything is at that end.
 //
-// Files:
+// # Files
 //
 //	plan.go          options, the plan, and the order of planning
 //	target.go        the checks of the target and its store
 //	archive.go       the restore points and batches of a journal and of generations
 //	point.go         chooses the restore point
-//	lives.go         chooses among the topics that have had one name
+//	incarnations.go  chooses among the topics that have had one name
 //	earlier.go       recognizes the topics of earlier runs
 //	earlier_cut.go   recognizes and continues a cut by time
 //	promotion.go     what is different if the topics are those of a standby
 //	outage.go        a time without a restore point; outage_topics.go, outage_partition.go and
 //	                 outage_transactions.go cut later records at it, and outage_report.go reports the result
 //	deletions.go     the topics that were deleted before the point
-//	lost_ranges.go   the offsets that were never copied
-//	finished.go      compares those that are finished with the request
+//	never_copied.go  the offsets that were never copied
+//	finished.go      compares the topics that an earlier run has finished with the request
 //	selection.go     which topics are restored, and from what
 //	topic.go         the plan of one topic
 //	losses.go        what the point has and lacks
 //	unseen.go        the time for which the backup was down before a topic was lost
-//	undecided.go     the transactions that it may have in part
+//	undecided.go     the transactions that the point may have in part
 //	copied.go        the plan of copied records
 //	damage.go        the offsets of missing and damaged objects
-//	gap_receipts.go  records those in the target, for later runs
+//	skipped_ranges.go  records those offsets in the target, for later runs
 //	margin.go        the offsets that stay unused after a loss
 //	rate.go          estimates the offsets that the backup has not seen
 //	gaps.go          what the plan says about unused offsets
@@ -51,7 +87,7 @@
 //	execute.go       the order of the changes
 //	import.go        appends copied records at their offsets
 //	unused_offsets.go  records the gaps of a topic for the tools that show lag
-//	produce.go       produces them at new offsets instead
+//	produce.go       produces copied records at new offsets, instead of importing them
 //	sender.go        a producer that stops at its first failure
 //	offsets.go       translates and commits the offsets of groups
 //	share.go         the start offsets of share groups

@@ -63,11 +63,14 @@ func originOf(id kafka.UUID) (origin, bool) {
 	return from, id == withCheck(id)
 }
 
-// receiptGroup has a receipt as the metadata of its offset in partition 0 of each topic that is restored at
-// new offsets. Such a target chooses the topic's id itself, and deletes the receipt with the topic.
-const receiptGroup = "barnabas-restore"
+// progressGroup is the consumer group that records how far a restore at new offsets has come. Such a restore
+// cannot choose the id of a topic, so the id cannot encode the origin. Instead the group commits an offset in
+// partition 0 of the topic, with a produceProgress as its metadata. The target deletes that offset together with
+// the topic.
+const progressGroup = "barnabas-restore"
 
-type receipt struct {
+// produceProgress identifies a topic that is restored at new offsets. ID is its id in the target.
+type produceProgress struct {
 	origin
 	ID       state.ID `json:"id"`
 	Finished bool     `json:"finished"`
@@ -77,8 +80,11 @@ type receipt struct {
 type method int
 
 const (
+	// bySegments copies the remote segments of a tiered topic to the target's bucket.
 	bySegments method = iota
+	// byImport appends the batches of the backup to a held topic, at their original offsets.
 	byImport
+	// byProducer writes the records with an ordinary producer, so that they get new offsets.
 	byProducer
 )
 
@@ -92,10 +98,10 @@ type earlierRun struct {
 // findEarlierRuns recognizes the topics of the target that this restore could have created.
 func (p *Plan) findEarlierRuns(ctx context.Context) error {
 	p.earlier = map[string]earlierRun{}
-	if err := p.readProgress(ctx); err != nil {
+	if err := p.readSegmentProgress(ctx); err != nil {
 		return fmt.Errorf("--storage-config: %w", err)
 	}
-	if err := p.readReceipts(ctx); err != nil {
+	if err := p.readProduceProgress(ctx); err != nil {
 		return err
 	}
 	var imported []string
@@ -118,7 +124,7 @@ func (p *Plan) findEarlierRuns(ctx context.Context) error {
 	return nil
 }
 
-func (p *Plan) readProgress(ctx context.Context) error {
+func (p *Plan) readSegmentProgress(ctx context.Context) error {
 	if p.options.Target == nil {
 		return nil
 	}
@@ -126,7 +132,7 @@ func (p *Plan) readProgress(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.stored = map[string]progress.Topic{}
+	p.segmentProgress = map[string]progress.Topic{}
 	for _, name := range names {
 		if !p.options.creates(name) {
 			continue
@@ -135,7 +141,7 @@ func (p *Plan) readProgress(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		p.stored[name] = stored
+		p.segmentProgress[name] = stored
 		if topic, exists := p.existing[name]; exists && state.ID(topic.ID) == stored.Target {
 			from := origin{Point: stored.Generation, Topic: fingerprint(stored.Source)}
 			p.earlier[name] = earlierRun{origin: from, method: bySegments, finished: stored.Phase == progress.Done}
@@ -144,39 +150,41 @@ func (p *Plan) readProgress(ctx context.Context) error {
 	return nil
 }
 
-func (p *Plan) readReceipts(ctx context.Context) error {
+func (p *Plan) readProduceProgress(ctx context.Context) error {
 	// The request would make a new cluster create its topic of offsets.
 	if !p.NewOffsets || len(p.existing) == 0 {
 		return nil
 	}
-	offsets, err := p.options.Cluster.Admin.ListConsumerGroupOffsets(ctx, receiptGroup)
+	offsets, err := p.options.Cluster.Admin.ListConsumerGroupOffsets(ctx, progressGroup)
 	if err != nil {
-		return fmt.Errorf("read the offsets of group %s, which hold the progress of a restore: %w", receiptGroup, err)
+		return fmt.Errorf("read the offsets of group %s, which hold the progress of a restore: %w", progressGroup, err)
 	}
 	for partition, offset := range offsets {
-		var r receipt
+		var r produceProgress
 		topic, exists := p.existing[partition.Topic]
-		if exists && p.options.creates(topic.Name) && json.Unmarshal([]byte(offset.Metadata), &r) == nil && r.ID == state.ID(topic.ID) {
+		isSelected := exists && p.options.creates(topic.Name)
+		if isSelected && json.Unmarshal([]byte(offset.Metadata), &r) == nil && r.ID == state.ID(topic.ID) {
 			p.earlier[topic.Name] = earlierRun{origin: r.origin, method: byProducer, finished: r.Finished}
 		}
 	}
 	return nil
 }
 
-func (e *execution) writeReceipt(ctx context.Context, t *Topic, phase progress.Phase) error {
+func (e *execution) writeProduceProgress(ctx context.Context, t *Topic, phase progress.Phase) error {
 	topic, err := e.awaitTopic(ctx, t.Name)
 	if err != nil {
 		return err
 	}
-	text, err := json.Marshal(receipt{origin: e.originOf(t), ID: state.ID(topic.ID), Finished: phase == progress.Done})
+	text, err := json.Marshal(produceProgress{origin: e.plannedOrigin(t), ID: state.ID(topic.ID), Finished: phase == progress.Done})
 	if err != nil {
 		return err
 	}
 	return e.await(ctx, func() error {
-		return e.options.Cluster.Admin.AlterConsumerGroupOffsets(ctx, receiptGroup, client.Offsets{{Topic: t.Name}: {Metadata: string(text)}})
+		return e.options.Cluster.Admin.AlterConsumerGroupOffsets(ctx, progressGroup, client.Offsets{{Topic: t.Name}: {Metadata: string(text)}})
 	})
 }
 
-func (p *Plan) originOf(t *Topic) origin {
+// plannedOrigin returns the origin that this plan gives a topic.
+func (p *Plan) plannedOrigin(t *Topic) origin {
 	return origin{Point: p.Generation, Topic: fingerprint(t.id), timeCut: p.cuts[t.id]}
 }

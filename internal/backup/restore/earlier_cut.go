@@ -69,17 +69,19 @@ func (p *Plan) findPointsOfCuts(ctx context.Context) error {
 	return nil
 }
 
-// continueCutByTime gives an interrupted restore the time of its first run, because "two hours ago" has
-// moved since. As with a point, it never takes a time after the requested one.
+// continueCutByTime gives an interrupted restore the time of its first run. Suppose that the user asked for "two
+// hours ago", and repeats the command after a failure. That is a later time by then, and the remaining topics
+// would end at another moment than the first ones. The time of the first run is used if this run names no time or
+// a later one, and never if it is after the requested time.
 func (p *Plan) continueCutByTime() {
 	if p.archive.journal == nil {
 		return
 	}
 	var cut timeCut
 	interrupted := false
-	for name, lives := range livesOf(point{Point: p.archive.journal.Newest()}) {
+	for name, incarnations := range incarnationsOf(point{Point: p.archive.journal.Newest()}) {
 		run, found := p.earlier[p.options.nameOf(name)]
-		if !found || !p.options.selects(name) || !slices.ContainsFunc(lives, func(l life) bool { return fingerprint(l.id) == run.Topic }) {
+		if !found || !p.options.selects(name) || !slices.ContainsFunc(incarnations, func(inc incarnation) bool { return fingerprint(inc.id) == run.Topic }) {
 			continue
 		}
 		interrupted = interrupted || !run.finished

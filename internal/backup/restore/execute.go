@@ -54,23 +54,27 @@ func (p *Plan) Execute(ctx context.Context) (warnings []string, err error) {
 	if err := e.applyAccess(ctx); err != nil { // invariant 5
 		return nil, err
 	}
-	// These come first, so that no client takes their names, and a later run finds their point.
-	e.eachTopic(ctx, e.running(byImport), e.createForImport)
-	e.eachTopic(ctx, e.running(byProducer), e.createForProducer)
-	e.eachTopic(ctx, e.running(bySegments), e.restoreSegments)
-	importErr := together(ctx, e.running(byImport), e.importRecords)
-	produceErr := together(ctx, e.running(byProducer), e.produceRecords)
-	filled := e.running(bySegments, byImport, byProducer)
+	// The topics that get imported or produced records are created before the slow copy of segments. That keeps
+	// clients from taking their names, and lets a run after an interruption find out from them which point was
+	// used.
+	e.eachTopic(ctx, e.remaining(byImport), e.createForImport)
+	e.eachTopic(ctx, e.remaining(byProducer), e.createForProducer)
+	e.eachTopic(ctx, e.remaining(bySegments), e.restoreSegments)
+	importErr := runForAll(ctx, e.remaining(byImport), e.importRecords)
+	produceErr := runForAll(ctx, e.remaining(byProducer), e.produceRecords)
+	filled := e.remaining(bySegments, byImport, byProducer)
 	withOffsets := slices.Concat(filled, e.finishedWithOffsets())
 	warnings, offsetsErr := e.commitOffsets(ctx, withOffsets)
 	shareWarnings, shareErr := e.setShareOffsets(ctx, withOffsets)
+	// A topic stays unfinished if one of its groups did not get its positions, so that the next run sets them. An
+	// imported topic also stays held until then.
 	filled = slices.DeleteFunc(filled, func(t *Topic) bool {
 		return slices.ContainsFunc(t.groups(), func(group string) bool { return e.failedGroups[group] })
 	})
 	e.eachTopic(ctx, filled, e.finish)
 	failures := []error{importErr, produceErr, offsetsErr, shareErr}
 	for _, t := range p.Topics {
-		if t.failure != nil && !errors.Is(t.failure, errTogether) {
+		if t.failure != nil && !errors.Is(t.failure, errCommonStep) {
 			failures = append(failures, fmt.Errorf("topic %s: %w", t.Name, t.failure))
 		}
 	}
@@ -81,8 +85,8 @@ func (p *Plan) Execute(ctx context.Context) (warnings []string, err error) {
 	return append(warnings, shareWarnings...), err
 }
 
-// running returns the unfinished topics of some methods that have not failed.
-func (e *execution) running(methods ...method) []*Topic {
+// remaining returns the pending topics that use one of the methods, and have not failed in this run.
+func (e *execution) remaining(methods ...method) []*Topic {
 	return slices.DeleteFunc(slices.Clone(e.Topics), func(t *Topic) bool {
 		return !t.pending() || t.failure != nil || !slices.Contains(methods, t.method)
 	})
@@ -98,18 +102,19 @@ func (e *execution) eachTopic(ctx context.Context, topics []*Topic, step func(co
 	})
 }
 
-// errTogether is the failure of a topic whose cause is reported once for all.
-var errTogether = errors.New("its records were not written")
+// errCommonStep is the failure of each topic of a failed runForAll. The cause is reported once, and not for each
+// topic.
+var errCommonStep = errors.New("its records were not written")
 
-// together takes one step for all topics.
-func together(ctx context.Context, topics []*Topic, step func(context.Context, []*Topic) error) error {
+// runForAll runs one step that handles all the topics. If the step fails, all of them count as failed.
+func runForAll(ctx context.Context, topics []*Topic, step func(context.Context, []*Topic) error) error {
 	if len(topics) == 0 {
 		return nil
 	}
 	err := step(ctx, topics)
 	if err != nil {
 		for _, t := range topics {
-			t.failure = errTogether
+			t.failure = errCommonStep
 		}
 	}
 	return err
@@ -125,7 +130,7 @@ func (e *execution) finish(ctx context.Context, t *Topic) error {
 	case byProducer:
 		return e.endLoading(ctx, t)
 	}
-	return e.enter(ctx, t, progress.Done)
+	return e.storePhase(ctx, t, progress.Done)
 }
 
 // reportBytes adds to the bytes that are restored.
@@ -134,14 +139,15 @@ func (e *execution) reportBytes(n int) {
 	e.options.Progress("restored %d of %d MB", copied/1e6, max(copied, e.total)/1e6)
 }
 
-// enter stores a phase of a tiered topic before its first effect.
-func (e *execution) enter(ctx context.Context, t *Topic, phase progress.Phase) error {
+// storePhase records in the target's bucket that a tiered topic enters a phase. It is called before the first
+// effect of that phase, so that a later run knows what may have happened.
+func (e *execution) storePhase(ctx context.Context, t *Topic, phase progress.Phase) error {
 	t.progress.Phase = phase
 	return progress.Write(ctx, e.options.Target, t.Name, t.progress)
 }
 
 func (e *execution) restoreSegments(ctx context.Context, t *Topic) error {
-	if !t.exists {
+	if !t.createdEarlier {
 		if err := e.prepare(ctx, t); err != nil {
 			return err
 		}
@@ -164,7 +170,7 @@ func (e *execution) prepare(ctx context.Context, t *Topic) error {
 		}
 		t.progress.Target = state.ID(id)
 	}
-	if err := e.enter(ctx, t, t.progress.Phase); err != nil {
+	if err := e.storePhase(ctx, t, t.progress.Phase); err != nil {
 		return err
 	}
 	transfers := t.transfers()
@@ -173,7 +179,7 @@ func (e *execution) prepare(ctx context.Context, t *Topic) error {
 	}
 	if t.progress.Phase == progress.Copying {
 		t.progress.Registered = time.Now().UTC()
-		if err := e.enter(ctx, t, progress.Registering); err != nil {
+		if err := e.storePhase(ctx, t, progress.Registering); err != nil {
 			return err
 		}
 	}
@@ -183,13 +189,13 @@ func (e *execution) prepare(ctx context.Context, t *Topic) error {
 
 func (e *execution) createTiered(ctx context.Context, t *Topic) error {
 	before := t.progress.Phase
-	if err := e.enter(ctx, t, progress.Creating); err != nil {
+	if err := e.storePhase(ctx, t, progress.Creating); err != nil {
 		return err
 	}
 	err := e.create(ctx, t.request(t.configs))
 	// After these refusals no topic has the id, so the next run can keep the copies.
 	if errors.Is(err, kerr.InvalidReplicationFactor) || errors.Is(err, kerr.ThrottlingQuotaExceeded) {
-		return errors.Join(err, e.enter(ctx, t, before))
+		return errors.Join(err, e.storePhase(ctx, t, before))
 	}
 	return err
 }

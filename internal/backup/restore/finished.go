@@ -36,8 +36,9 @@ func (p *Plan) reviewFinished(ctx context.Context) error {
 		if keepsOffsets && p.isRenamed() && p.earlier[t.Name].Point == p.Generation {
 			p.planOffsetsOfCopy(t)
 		}
-		// Brokers of 0.4 record no gaps.
-		if wantsMargin && takesMargin(t) && p.servesGaps && !t.hasMarginIn(recorded.Gaps, *p.options.OffsetMargin) {
+		needsMargin := wantsMargin && takesMargin(t)
+		// Brokers of 0.4 record no gaps, so on them a margin cannot be checked.
+		if needsMargin && p.servesGaps && !t.hasMarginIn(recorded.Gaps, *p.options.OffsetMargin) {
 			withoutMargin = append(withoutMargin, t.Name)
 		}
 	}
@@ -48,13 +49,14 @@ func (p *Plan) reviewFinished(ctx context.Context) error {
 	return nil
 }
 
-// reviewConfigs reports the values of Options.Configs that a topic of an earlier run lacks. A restore changes
-// no existing topic (invariant 7), and the value may be a retention that was meant to keep its records.
+// reviewConfigs reports the values of Options.Configs that a topic of an earlier run lacks. A restore changes no
+// existing topic (invariant 7), so they are not applied. That is a loss and not only a warning, because the value
+// may be a retention that was meant to keep the restored records.
 func (p *Plan) reviewConfigs(ctx context.Context) {
 	var names []string
 	for _, t := range p.Topics {
 		// A topic that is being produced to has other values until it is finished.
-		if t.exists && (t.Phase == progress.Done || t.method != byProducer) {
+		if t.createdEarlier && (t.Phase == progress.Done || t.method != byProducer) {
 			names = append(names, t.Name)
 		}
 	}
@@ -77,8 +79,8 @@ func (p *Plan) reviewConfigs(ctx context.Context) {
 	}
 }
 
-// hasMarginIn reports whether each partition ends with a gap of at least a margin, which has the first
-// offset that the backup does not know.
+// hasMarginIn reports whether the restored records of each partition are followed by a gap that has at least
+// margin offsets, and that contains the first offset which the backup has not seen issued.
 func (t *Topic) hasMarginIn(gaps offsetgap.Topic, margin int64) bool {
 	for number, extent := range t.extents {
 		last := gaps[int32(number)].From(extent.RecordsEnd)
@@ -90,8 +92,10 @@ func (t *Topic) hasMarginIn(gaps offsetgap.Topic, margin int64) bool {
 	return true
 }
 
-// planOffsetsOfCopy gives offsets in a finished copy to the groups that have none there. Those that were
-// reading the original got none in the earlier run, and would start at their auto.offset.reset position.
+// planOffsetsOfCopy plans the offsets of groups in a topic that an earlier run has restored under another name. A
+// group that had members at that time got no offsets in the copy, and would start there at its auto.offset.reset
+// position. Its user stops the group and repeats the restore. A group that has offsets in the copy keeps them
+// (invariant 7).
 func (p *Plan) planOffsetsOfCopy(t *Topic) {
 	// The original may have grown since, so only the end of the records is known to be in the copy's log.
 	for number := range t.extents {

@@ -66,16 +66,18 @@ func (p *Plan) marginAdvice() string {
 	switch {
 	case p.NewOffsets || p.options.OffsetMargin != nil:
 		return " Set it back to the restored end."
-	case !p.point.Cluster.Chosen:
+	case !p.point.isOfContinuousBackup():
 		return " Set it back to the restored end, or give --offset-margin a number, which applies to the topics that are not tiered."
 	}
 	return " If you have such a reader, restore with --offset-margin auto. --offset-margin 0 turns this warning off."
 }
 
-// describeWriters says that nothing writes the records again that going back removes from a topic in its cluster.
+// describeWriters adds a note if topics are set back to an older point in their own cluster. An application that
+// wrote the removed records keeps its offsets in its input topics, so it will not write those records again.
 func (p *Plan) describeWriters(topics []*Topic) {
 	goesBack := slices.ContainsFunc(topics, func(t *Topic) bool { return t.lastPoint > p.Generation })
-	if goesBack && p.inPlace && len(p.options.Topics) > 0 && !p.isRenamed() {
+	replacesOriginals := p.inPlace && len(p.options.Topics) > 0 && !p.isRenamed()
+	if goesBack && replacesOriginals {
 		p.note("An application that writes these topics keeps its offsets in other topics, so it does not write the removed records again. "+
 			"If it should, stop it, and use --group with its name and --generation %d.", p.Generation)
 	}

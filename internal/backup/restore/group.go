@@ -76,7 +76,7 @@ func NewGroupPlan(ctx context.Context, o Options, groups []string) (*GroupPlan, 
 		findings: findings{Problems: []string{}, Warnings: []string{}, Losses: []string{}}}
 	base, err := p.openBackup(ctx)
 	if err != nil {
-		return nil, fromError(err)
+		return nil, sourceError(err)
 	}
 	if err := p.readTarget(ctx); err != nil {
 		return nil, err
@@ -93,8 +93,8 @@ func NewGroupPlan(ctx context.Context, o Options, groups []string) (*GroupPlan, 
 	return p, nil
 }
 
-// hasTime reports whether the user has chosen the point.
-func (p *GroupPlan) hasTime() bool { return p.options.Generation > 0 || !p.options.At.IsZero() }
+// userChosePoint reports whether the options name a point, by its number or by a time.
+func (p *GroupPlan) userChosePoint() bool { return p.options.Generation > 0 || !p.options.At.IsZero() }
 
 func (p *GroupPlan) note(format string, args ...any) {
 	p.Notes = append(p.Notes, fmt.Sprintf(format, args...))
@@ -122,7 +122,7 @@ func (p *GroupPlan) readTarget(ctx context.Context) error {
 func (p *GroupPlan) planGroup(ctx context.Context, g *Group, base point) error {
 	found, err := p.choosePoint(ctx, g, base)
 	if !found {
-		return fromError(err)
+		return sourceError(err)
 	}
 	if listed, exists := p.listed[g.ID]; exists && g.Share != (listed.Type == "Share") {
 		p.problem("Group %s has another type in the target (%s) than in the backup. Delete it first.", g.ID, listed.Type)
@@ -139,7 +139,7 @@ func (p *GroupPlan) planGroup(ctx context.Context, g *Group, base point) error {
 	if err := p.planConfigs(ctx, g); err != nil {
 		return fmt.Errorf("read its configuration in the target: %w", err)
 	}
-	p.judge(g)
+	p.checkIntent(g)
 	return nil
 }
 
@@ -189,16 +189,19 @@ func (p *GroupPlan) planConfigs(ctx context.Context, g *Group) error {
 	return nil
 }
 
-// judge compares a group's plan with what the user can have meant. The backup copies a wrong reset
-// within seconds, like any other commit, so only the user knows which point is before it.
-func (p *GroupPlan) judge(g *Group) {
+// checkIntent refuses or annotates a group's plan that is probably not what the user meant. Suppose that someone
+// resets a group's offsets by mistake. The backup copies that reset within seconds, like any other commit, so the
+// newest point has the wrong offsets too, and only the user knows which point is before the mistake. Without a
+// chosen point, the plan therefore may add missing offsets, but is refused if it would replace an offset or change
+// none.
+func (p *GroupPlan) checkIntent(g *Group) {
 	replaces := slices.ContainsFunc(g.Offsets, func(o GroupOffset) bool { return o.Current != nil && *o.Current != o.Restored })
 	switch {
 	case len(g.Offsets) == 0:
 		p.problem("No offset of group %s can be restored, for the reasons above.", g.ID)
-	case p.hasTime() && !g.changesOffsets():
+	case p.userChosePoint() && !g.changesOffsets():
 		p.note("Group %s already has the offsets of restore point %d, so they do not change. If those are wrong, choose an earlier time with --at.", g.ID, g.Generation)
-	case p.hasTime():
+	case p.userChosePoint():
 	case replaces:
 		p.problem("Group %s has other offsets in the target, and they are replaced only if you choose the point. "+
 			"Give --at with a time before the mistake, or --generation %d for the offsets in this plan.", g.ID, g.Generation)

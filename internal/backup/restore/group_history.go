@@ -14,7 +14,8 @@ import (
 // group had read up to 150, an unclean election cut the log to 100, and it has grown to 200 since. The
 // offset 150 is then valid, and skips 50 new records.
 //
-// The leader is asked and not the later points, because the backup may have stopped.
+// The truncation is looked up in the leader's epochs. The later restore points might not show it, because the
+// backup may have stopped.
 func (p *GroupPlan) limitByHistory(ctx context.Context, placements []*placement) error {
 	var asked []*placement
 	var queries []logsource.EpochQuery
@@ -23,7 +24,7 @@ func (p *GroupPlan) limitByHistory(ctx context.Context, placements []*placement)
 			continue
 		}
 		epoch, end, known := pl.savedEpoch()
-		if !known && pl.end < pl.was.Wanted {
+		if !known && pl.end < pl.atPoint.Wanted {
 			pl.lower(kafka.NoOffset)
 		}
 		pl.unchecked = !known
@@ -45,7 +46,7 @@ func (p *GroupPlan) limitByHistory(ctx context.Context, placements []*placement)
 			pl.lower(kafka.NoOffset)
 		case ends[i].End < end:
 			pl.lower(ends[i].End)
-		case pl.was.Progress.Last.End > pl.start:
+		case pl.atPoint.Progress.Last.End > pl.start:
 			intact = append(intact, pl)
 		}
 	}
@@ -55,10 +56,10 @@ func (p *GroupPlan) limitByHistory(ctx context.Context, placements []*placement)
 // savedEpoch returns a leader epoch of the log at the point, and an offset that the epoch had reached.
 // The records below that offset include those that the group had read.
 func (pl *placement) savedEpoch() (epoch kafka.LeaderEpoch, end kafka.Offset, known bool) {
-	if last := pl.was.Progress.Last; last != (state.Batch{}) {
+	if last := pl.atPoint.Progress.Last; last != (state.Batch{}) {
 		return last.Epoch, last.End, last.Epoch >= 0
 	}
-	for _, e := range pl.was.Epochs {
+	for _, e := range pl.atPoint.Epochs {
 		if e.Start < pl.limit {
 			epoch = e.Epoch
 			known = true
@@ -72,12 +73,12 @@ func (pl *placement) savedEpoch() (epoch kafka.LeaderEpoch, end kafka.Offset, kn
 func (p *GroupPlan) compareLastBatches(ctx context.Context, placements []*placement) error {
 	ranges := make([]logsource.Range, len(placements))
 	for i, pl := range placements {
-		from := max(pl.was.Progress.Last.Base, pl.start)
-		ranges[i] = logsource.Range{Partition: pl.id, LeaderEpoch: pl.leaderEpoch, From: from, Until: from + 1, Bytes: pl.was.Progress.LastSize, Compacted: pl.compacted}
+		from := max(pl.atPoint.Progress.Last.Base, pl.start)
+		ranges[i] = logsource.Range{Partition: pl.id, LeaderEpoch: pl.leaderEpoch, From: from, Until: from + 1, Bytes: pl.atPoint.Progress.LastSize, Compacted: pl.compacted}
 	}
 	failures, err := p.logs.Fetch(ctx, ranges, leaderTimeout, func(i int, piece logsource.Piece) (bool, error) {
 		// Compaction may have removed the batch.
-		if found := piece.Last.Identity(); !found.IsZero() && !found.Same(record.Identity(placements[i].was.Progress.Last)) {
+		if found := piece.Last.Identity(); !found.IsZero() && !found.Same(record.Identity(placements[i].atPoint.Progress.Last)) {
 			placements[i].lower(kafka.NoOffset)
 		}
 		return false, nil

@@ -22,10 +22,10 @@ type placement struct {
 	// start, end and leaderEpoch describe the target's log.
 	start, end  kafka.Offset
 	leaderEpoch kafka.LeaderEpoch
-	// was is the partition at the group's point, and saved the group's position, if known is set.
-	was   state.Partition
-	saved state.Position
-	known bool
+	// atPoint is the partition at the group's point, and saved the group's position, if known is set.
+	atPoint state.Partition
+	saved   state.Position
+	known   bool
 	// compacted is set if the topic was compacted at that point.
 	compacted bool
 	// limit is an offset below which the target has no record that the group had not read. It begins as
@@ -87,21 +87,23 @@ func (p *GroupPlan) planTopic(ctx context.Context, g *Group, target inspect.Topi
 	return nil
 }
 
-// newPlacements covers all partitions of the target. In one without an offset the group would start
-// where its auto.offset.reset says, which is the end by default.
+// newPlacements returns a placement for every partition of the target's topic, also where the group had no offset.
+// Without an offset the group would start at its auto.offset.reset position, which is the end by default, and skip
+// records.
 func (g *Group) newPlacements(id state.ID, target inspect.Topic) (placements []*placement) {
 	for number := range target.Partitions {
 		pl := &placement{id: state.PartitionID{Topic: state.ID(target.ID), Partition: number}, limit: kafka.NoOffset, compacted: wasCompacted(g.point.Topics[id])}
-		was, described := g.point.Partitions[state.PartitionID{Topic: id, Partition: number}]
-		pl.was = was
+		atPoint, described := g.point.Partitions[state.PartitionID{Topic: id, Partition: number}]
+		pl.atPoint = atPoint
 		if saved, has := g.savedPosition(id, number); has && saved.Offset >= 0 {
 			pl.saved = saved
 			pl.known = true
 			pl.limit = saved.Offset
 		}
-		// A round reads the ends after the positions, so the group cannot have read anything above them.
-		if described && g.point.index == nil {
-			pl.lower(max(was.Start, was.End, was.Wanted))
+		// A round of the backup reads the log ends after the positions, so the group cannot have read a record
+		// above the end that the point has, even if it has committed a higher offset.
+		if described && !g.point.isGeneration() {
+			pl.lower(max(atPoint.Start, atPoint.End, atPoint.Wanted))
 		}
 		placements = append(placements, pl)
 	}
@@ -158,7 +160,7 @@ func (p *GroupPlan) describePlacements(g *Group, topic string, placements []*pla
 	for _, pl := range placements {
 		number := fmt.Sprint(pl.id.Partition)
 		// What was below the log start at the point was lost to the group before.
-		unread := max(pl.limit, pl.was.Start)
+		unread := max(pl.limit, pl.atPoint.Start)
 		switch {
 		case !pl.known && pl.end > pl.start:
 			unknown = append(unknown, number)

@@ -32,7 +32,7 @@ func (p *GroupPlan) limitByOrigin(ctx context.Context, g *Group, target inspect.
 	case err != nil:
 		return false, err
 	case ancestor != id:
-		p.refuseStranger(g, saved)
+		p.reportUnrelatedTopic(g, saved)
 		return false, nil
 	}
 	configs, err := p.options.Cluster.Configs(ctx, client.TopicConfigs, []string{target.Name})
@@ -44,12 +44,12 @@ func (p *GroupPlan) limitByOrigin(ctx context.Context, g *Group, target inspect.
 		return false, nil
 	}
 	for _, pl := range placements {
-		pl.lower(firstDifference(pl.was, from.Partitions[state.PartitionID{Topic: id, Partition: pl.id.Partition}], pl.compacted))
+		pl.lower(firstDifference(pl.atPoint, from.Partitions[state.PartitionID{Topic: id, Partition: pl.id.Partition}], pl.compacted))
 	}
 	return true, nil
 }
 
-func (p *GroupPlan) refuseStranger(g *Group, saved state.Topic) {
+func (p *GroupPlan) reportUnrelatedTopic(g *Group, saved state.Topic) {
 	advice := ""
 	if saved.Kind == state.Tiered && p.options.Target == nil {
 		advice = " If it was restored from remote segments, add --storage-config."
@@ -63,7 +63,7 @@ func (p *GroupPlan) refuseStranger(g *Group, saved state.Topic) {
 func (p *GroupPlan) followImports(ctx context.Context, id, wanted state.ID, placements []*placement) (ancestor state.ID, from point, err error) {
 	for newer := int64(math.MaxInt64); id != wanted; newer = from.Number {
 		o, imported := originOf(kafka.UUID(id))
-		// A number that does not descend is one of another backup.
+		// Each step must lead to an older point. A number that is not lower belongs to another backup.
 		if !imported || o.Point >= newer {
 			break
 		}
@@ -125,7 +125,9 @@ func (p *GroupPlan) followSegments(ctx context.Context, target inspect.Topic, pl
 // because the log was truncated between them. It is the highest offset if they agree.
 func firstDifference(a, b state.Partition, compacted bool) kafka.Offset {
 	first := kafka.Offset(math.MaxInt64)
-	// A compacted log also gets a new copy when it has doubled, but a truncation takes a new leader.
+	// The backup also begins a new copy of a compacted log when that has doubled, so different copies do not prove
+	// a truncation here. A truncation needs a new leader, so there was none if the last batches have the same
+	// epoch.
 	if compacted && a.Progress.Last.Epoch == b.Progress.Last.Epoch {
 		return first
 	}
@@ -137,14 +139,16 @@ func firstDifference(a, b state.Partition, compacted bool) kafka.Offset {
 		offset := max(s.from, start)
 		inA, knownA := labelAt(ofA, offset)
 		inB, knownB := labelAt(ofB, offset)
-		if offset < end && knownA && knownB && inA != inB {
+		differs := knownA && knownB && inA != inB
+		if offset < end && differs {
 			first = min(first, offset)
 		}
 	}
 	return first
 }
 
-// stretch says that the offsets from one on are in a copy, or are of a leader epoch if the topic is tiered.
+// stretch is the offsets that begin at from, and end where the next stretch begins. Its label is the number of the
+// backup's copy that has them, or their leader epoch if the topic is tiered.
 type stretch struct {
 	from  kafka.Offset
 	label int64

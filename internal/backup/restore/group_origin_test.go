@@ -26,8 +26,8 @@ func TestTwoPointsDifferFromATruncationOn(t *testing.T) {
 		"compacted":               {other: copied(200, 0, state.Extent{Copy: 2}), compacted: true, want: never},
 		"compacted, new leader":   {other: copied(200, 1, state.Extent{Copy: 2}), compacted: true, want: 0},
 	} {
-		was := copied(150, 0, first)
-		if got := firstDifference(was, c.other, c.compacted); got != c.want || got != firstDifference(c.other, was, c.compacted) {
+		atPoint := copied(150, 0, first)
+		if got := firstDifference(atPoint, c.other, c.compacted); got != c.want || got != firstDifference(c.other, atPoint, c.compacted) {
 			t.Errorf("%s: %d, want %d in both orders", name, got, c.want)
 		}
 	}

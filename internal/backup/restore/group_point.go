@@ -27,7 +27,7 @@ func (p *GroupPlan) openBackup(ctx context.Context) (base point, err error) {
 	switch {
 	case p.options.Generation > 0:
 		base, err = p.archive.load(ctx, p.options.Generation)
-	case p.hasTime():
+	case p.userChosePoint():
 		base, err = p.archive.at(ctx, p.options.At)
 	default:
 		base, err = p.archive.newest(ctx)
@@ -39,8 +39,8 @@ func (p *GroupPlan) openBackup(ctx context.Context) (base point, err error) {
 		return point{}, errors.New("the store has no backup under that prefix")
 	}
 	p.points[base.Number] = base
-	if p.archive.damage != nil && p.options.Generation == 0 {
-		p.lose("The restore points after %d cannot be read, so the groups may get older offsets than you asked for: %v", p.archive.journal.Newest().Number, p.archive.damage)
+	if p.archive.damageErr != nil && p.options.Generation == 0 {
+		p.lose("The restore points after %d cannot be read, so the groups may get older offsets than you asked for: %v", p.archive.journal.Newest().Number, p.archive.damageErr)
 	}
 	if p.options.At.After(base.Ended.Add(usualPointAge)) {
 		p.warn("Restore point %d is %v older than --at. Either the cluster was idle, or the backup was down and the groups read the records of that time again.",
@@ -60,13 +60,13 @@ func (p *GroupPlan) load(ctx context.Context, number int64) (point, error) {
 	return loaded, err
 }
 
-// choosePoint gives a group the base, or without a time the last point that has an offset of it in a
-// selected topic. It reports whether there is such a point.
+// choosePoint gives a group the base point, if that has an offset of the group in a selected topic. Otherwise,
+// unless the user has chosen the point, it takes the last one that has. It reports whether it has found one.
 func (p *GroupPlan) choosePoint(ctx context.Context, g *Group, base point) (found bool, err error) {
 	wanted := func(key state.PositionKey, topic string) bool { return key.Group == g.ID && p.options.selects(topic) }
 	g.point = base
 	found = hasPosition(base, wanted)
-	if !found && !p.hasTime() {
+	if !found && !p.userChosePoint() {
 		p.options.Progress("looking for the last restore point that has group %s", g.ID)
 		g.point, found, err = p.lastPointWith(ctx, wanted)
 	}
@@ -97,7 +97,7 @@ func (p *GroupPlan) refuseUnknown(g *Group, base point) {
 	if len(p.options.Topics) > 0 {
 		where = " in " + strings.Join(p.options.Topics, " or ")
 	}
-	if p.hasTime() {
+	if p.userChosePoint() {
 		p.problem("Group %s has no offset%s at restore point %d. Without --generation and --at, the newest point that has one is used.", g.ID, where, base.Number)
 		return
 	}

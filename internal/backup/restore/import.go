@@ -13,10 +13,10 @@ import (
 
 // createForImport creates a topic that serves no client until it is released.
 func (e *execution) createForImport(ctx context.Context, t *Topic) error {
-	if t.exists {
+	if t.createdEarlier {
 		return nil
 	}
-	id, err := e.originOf(t).newID()
+	id, err := e.plannedOrigin(t).newID()
 	if err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func targetPartitions(topics []*Topic) (partitions []kafka.TopicPartition) {
 	return partitions
 }
 
-// firstMissing returns the offset at which each partition continues that still lacks records.
+// firstMissing returns the offset at which the import continues, for each partition that still lacks records.
 func firstMissing(topics []*Topic, ends map[kafka.TopicPartition]kafka.Offset) map[state.PartitionID]kafka.Offset {
 	from := map[state.PartitionID]kafka.Offset{}
 	for _, t := range topics {
@@ -102,7 +102,8 @@ func recordsEndOf(batches []byte) (end kafka.Offset) {
 	}
 }
 
-// raiseEnds takes up the offsets and schema ids that were issued after the records (invariant 10).
+// raiseEnds moves each log end past the offsets that were issued after the restored records, and past the margin.
+// In a schema registry's topic it then reserves schema ids (invariant 10).
 func raiseEnds(ctx context.Context, target *importer.Importer, t *Topic) error {
 	for number, extent := range t.extents {
 		if err := target.RaiseEnd(ctx, kafka.TopicPartition{Topic: t.Name, Partition: int32(number)}, extent.End); err != nil {

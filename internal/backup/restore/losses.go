@@ -29,7 +29,7 @@ func (p *Plan) countLosses(t *Topic) {
 		missing += int64(max(0, saved.Wanted-max(shared, saved.Start)))
 		newer += int64(max(0, extent.RecordsEnd-max(saved.Wanted, extent.LogStart)))
 	}
-	t.Missing = missing + gaps + p.undecided[t.id]
+	t.Missing = missing + gaps + p.missingFromCuts[t.id]
 	switch {
 	case t.Kind == state.Unprotected && !known:
 		t.lose("Topic %s is restored empty, because the backup did not protect its records: %s. --exclude leaves it out.", t.Source, t.saved.Reason)
@@ -40,7 +40,7 @@ func (p *Plan) countLosses(t *Topic) {
 	case missing > 0:
 		t.lose("Topic %s lacks the last %d offsets before the restore point, because the backup had not copied them yet.", t.Source, missing)
 	}
-	if t.exists && gaps > 0 {
+	if t.createdEarlier && gaps > 0 {
 		t.lose("Topic %s has gaps of %d offsets, because segments were missing.", t.Source, gaps)
 	}
 	if t.Kind == state.Tiered && t.saved.Kind == state.Tiered && t.saved.Reason != "" {
@@ -59,7 +59,7 @@ func (p *Plan) describePoint(ctx context.Context) (err error) {
 	}
 	p.Complete, err = p.archive.lastComplete(ctx, p.point)
 	if err != nil && !isGone(err) {
-		return fromError(err)
+		return sourceError(err)
 	}
 	switch {
 	case len(p.point.Lacks) == 0:

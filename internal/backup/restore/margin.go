@@ -32,7 +32,7 @@ func (p *Plan) planMargins(ctx context.Context) (err error) {
 	topics := p.topicsWithMargin()
 	margins, err := p.chooseMargins(ctx, topics)
 	if err != nil {
-		return fromError(err)
+		return sourceError(err)
 	}
 	ends, err := p.endsOfEarlierRun(ctx, topics)
 	if err != nil {
@@ -63,9 +63,10 @@ func (p *Plan) takesMargin() func(*Topic) bool {
 	}
 }
 
-// belongsToStreams reports whether a topic is a changelog or repartition topic of one of some groups. An
-// application notices that its local state is too new because its checkpoint is past the changelog's end.
-// A margin would hide that. The positions in a repartition topic are those of the group.
+// belongsToStreams reports whether a topic is a changelog or repartition topic of one of some groups. Such a topic
+// gets no margin. A Streams application notices that its local state is newer than the restored changelog because
+// its checkpoint is past the log end, and a margin would hide that. A repartition topic needs none, because its
+// only positions are the group's committed offsets, which are restored with it.
 func belongsToStreams(topic string, groups map[string]bool) bool {
 	for i := range len(topic) {
 		if groups[topic[:i]] && isStreamsTopic(topic[:i], topic) {
@@ -87,7 +88,7 @@ func (p *Plan) chooseMargins(ctx context.Context, topics []*Topic) (map[*Topic]k
 			margins[t] = kafka.Offset(*given)
 		}
 		return margins, nil
-	case !p.point.Cluster.Chosen:
+	case !p.point.isOfContinuousBackup():
 		p.problem("--offset-margin auto needs a point of barnabas backup, because those of cluster backup show no rate. Give a number of offsets.")
 		return nil, nil
 	}
@@ -102,9 +103,10 @@ func (p *Plan) isRenamed() bool {
 // endsOfEarlierRun returns the log ends of those topics that an interrupted run of this restore has created.
 func (p *Plan) endsOfEarlierRun(ctx context.Context, topics []*Topic) (map[kafka.TopicPartition]kafka.Offset, error) {
 	begun := slices.DeleteFunc(slices.Clone(topics), func(t *Topic) bool {
-		return p.earlier[t.Name] != earlierRun{origin: p.originOf(t), method: byImport}
+		return p.earlier[t.Name] != earlierRun{origin: p.plannedOrigin(t), method: byImport}
 	})
-	// A follower adds no margin, and its topics can be other ones than the point's until the promotion begins.
+	// Before a promotion has begun there is no margin to keep, because a standby's follower adds none. The standby
+	// may also still have an older topic under the name, whose log ends mean nothing here.
 	isNewPromotion := p.options.Promotion != nil && !p.options.Promotion.Continues
 	if len(begun) == 0 || isNewPromotion {
 		return nil, nil
@@ -117,9 +119,11 @@ func (p *Plan) endsOfEarlierRun(ctx context.Context, topics []*Topic) (map[kafka
 	return target.Ends(), nil
 }
 
-// setMargins gives a margin to each partition of a topic. One that an earlier run has ended with a gap
-// keeps that end, although the estimate has grown with the age of the point: groups may have been placed
-// there, and a second gap would be a shape that kafka-go cannot read.
+// setMargins gives a margin to each partition of a topic. ends has the log ends that an interrupted run has left.
+//
+// An estimated margin grows with the age of the point, so a second run computes a larger one than the first. A
+// partition that the first run has already ended with a gap keeps that end nevertheless. Groups may have been
+// placed there, and kafka-go cannot read a log in which a second gap follows the first.
 func (p *Plan) setMargins(t *Topic, margin kafka.Offset, ends map[kafka.TopicPartition]kafka.Offset) {
 	t.margins = map[int32]kafka.Offset{}
 	for number := range int32(t.Partitions) {

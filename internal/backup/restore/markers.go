@@ -16,8 +16,8 @@ import (
 	"barnabas/internal/remotelog"
 )
 
-// nobody is the producer of a marker that only takes up an offset. No cluster hands out this id.
-const nobody kafka.ProducerID = math.MaxInt64
+// placeholderProducerID is the producer of a marker that only takes up an offset. No cluster hands out this id.
+const placeholderProducerID kafka.ProducerID = math.MaxInt64
 
 // openTransactions has the producer epoch of each transaction.
 type openTransactions = map[inspect.Transaction]kafka.ProducerEpoch
@@ -34,8 +34,12 @@ func (m markerSegment) upload() remotelog.Upload {
 	return remotelog.Upload{Log: bytes.NewReader(m.log), Indexes: m.indexes}
 }
 
-// planMarkers adds the last segment, and one for each gap. It goes backward, because a transaction
-// that a later segment aborts must not end earlier as well.
+// planMarkers plans the segments that abort open transactions: one after the last piece, and one in each gap
+// between pieces.
+//
+// A transaction that is open before a gap is aborted in the gap, unless a later segment aborts it. In that case it
+// stays open across the gap, because it must not end twice. The gaps are therefore visited from the last to the
+// first.
 func (p *partition) planMarkers(ctx context.Context, closingEpoch kafka.LeaderEpoch) error {
 	end := p.history.LogEnd
 	p.extent.LogStart = p.history.LogStart
@@ -67,7 +71,7 @@ func (p *partition) planMarkers(ctx context.Context, closingEpoch kafka.LeaderEp
 		if err != nil {
 			return err
 		}
-		adoptEarlierStarts(gap.abort, abortedLater)
+		useEarlierFirstOffsets(gap.abort, abortedLater)
 		for txn, epoch := range gap.abort {
 			if _, later := abortedLater[txn]; later {
 				delete(gap.abort, txn)
@@ -87,7 +91,7 @@ func (p *partition) collectAborted(ctx context.Context, pieces []piece, aborted 
 		if (piece.manifest.Segment.TxnIndexEmpty && piece.rebuilt == nil) || !piece.whole() {
 			continue
 		}
-		end, err := p.readEnd(ctx, piece.stored)
+		end, err := p.readEnd(ctx, piece.sourceSegment)
 		if err != nil {
 			return err
 		}
@@ -105,7 +109,7 @@ func (p *partition) openAfter(ctx context.Context, n int) (openTransactions, err
 	}
 	last := p.pieces[n-1]
 	if last.whole() {
-		end, err := p.readEnd(ctx, last.stored)
+		end, err := p.readEnd(ctx, last.sourceSegment)
 		return end.Open, err
 	}
 	// The snapshot of this segment is that of another history, so its batches are replayed.
@@ -177,7 +181,7 @@ func (p *partition) addMarkers(plan markerPlan) error {
 		}
 	}
 	if start+kafka.Offset(len(txns)) < plan.end {
-		if err := m.appendMarker(plan.end-1, nobody, 0); err != nil {
+		if err := m.appendMarker(plan.end-1, placeholderProducerID, 0); err != nil {
 			return err
 		}
 	}
@@ -228,9 +232,10 @@ func oldestFirst(open openTransactions) []inspect.Transaction {
 	return slices.SortedFunc(maps.Keys(open), func(a, b inspect.Transaction) int { return cmp.Compare(a.First, b.First) })
 }
 
-// adoptEarlierStarts gives open transactions the first offsets that later segments have for them.
-// A rebuilt snapshot has a later one if the transaction's first records are not restored.
-func adoptEarlierStarts(open, later openTransactions) {
+// useEarlierFirstOffsets gives open transactions the first offsets that later segments have for them. If the first
+// records of a transaction are not restored, a rebuilt snapshot has it at a higher first offset than the later
+// segment that aborts it. The two would then be taken for different transactions.
+func useEarlierFirstOffsets(open, later openTransactions) {
 	for txn, epoch := range maps.Clone(open) {
 		for other := range later {
 			if other.Producer == txn.Producer && other.First < txn.First {

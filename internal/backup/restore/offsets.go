@@ -18,24 +18,24 @@ import (
 // errMembers is the failure to set the offsets of a group that is in use.
 var errMembers = errors.New("it has members; stop them and restore again, or use --skip-offsets")
 
-// reader is a group in its role as a consumer group or as a share group.
-type reader struct {
+// groupKey names a group, and says whether its positions are those of a share group or of a consumer group.
+type groupKey struct {
 	group string
 	share bool
 }
 
-// positionsByTopic has the positions of a restore point by topic, reader and partition.
-type positionsByTopic map[state.ID]map[reader]map[int32]state.Position
+// positionsByTopic has the positions of a restore point by topic, group and partition.
+type positionsByTopic map[state.ID]map[groupKey]map[int32]state.Position
 
 func positionsOf(point state.Point) positionsByTopic {
 	all := positionsByTopic{}
 	for key, position := range point.Positions {
-		if key.Group == receiptGroup {
+		if key.Group == progressGroup {
 			continue
 		}
-		r := reader{group: key.Group, share: key.Share}
+		r := groupKey{group: key.Group, share: key.Share}
 		if all[key.Topic] == nil {
-			all[key.Topic] = map[reader]map[int32]state.Position{}
+			all[key.Topic] = map[groupKey]map[int32]state.Position{}
 		}
 		if all[key.Topic][r] == nil {
 			all[key.Topic][r] = map[int32]state.Position{}
@@ -55,15 +55,16 @@ func (p *Plan) planOffsets(t *Topic) {
 	t.shareOffsets = map[string]startOffsets{}
 	readers := p.positions[t.id]
 	var ahead []string
-	for _, r := range slices.SortedFunc(maps.Keys(readers), func(a, b reader) int { return strings.Compare(a.group, b.group) }) {
+	for _, r := range slices.SortedFunc(maps.Keys(readers), func(a, b groupKey) int { return strings.Compare(a.group, b.group) }) {
 		unknown := 0
 		for number, extent := range t.extents {
 			position, saved := readers[r][int32(number)]
 			if !saved && extent.RecordsEnd <= extent.LogStart {
 				continue
 			}
-			// The log start is the only guess that skips nothing (invariant 8). Apache Kafka also reports
-			// no start offset when its share coordinator fails.
+			// A group without a position gets the log start, which is the only guess that skips nothing (invariant
+			// 8). A missing start offset does not even prove that a share group had none: Apache Kafka also
+			// reports none when its share coordinator fails.
 			if !saved || position.Offset < 0 {
 				unknown++
 			}
@@ -87,7 +88,7 @@ func (p *Plan) planOffsets(t *Topic) {
 	}
 }
 
-func (t *Topic) addPosition(r reader, number int32, position state.Position) {
+func (t *Topic) addPosition(r groupKey, number int32, position state.Position) {
 	partition := client.TopicPartition{Topic: t.Name, Partition: number}
 	if r.share {
 		if t.shareOffsets[r.group] == nil {
@@ -124,9 +125,13 @@ func (p *Plan) planGroups(ctx context.Context) error {
 	return p.checkShareFeature(ctx, shareGroups)
 }
 
-// checkMembers warns about those of the groups that have members or another type in the target. That is no
-// problem of the plan, because a repeated restore may find the offsets committed and the consumers running.
-// It removes the groups that still read the original of a renamed topic.
+// checkMembers warns about the groups that have members or another type in the target, and so cannot be given
+// offsets. That does not prevent the execution, because a repeated restore may find the offsets committed and the
+// consumers running. If such a group still needs an offset, the execution fails after it has written the records.
+//
+// If a topic is restored under another name in its own cluster, a group with members is probably still reading the
+// original. Such a group is removed from groups and from the topic's offsets, so that it does not make the restore
+// fail.
 func (p *Plan) checkMembers(ctx context.Context, groups, shareGroups map[string]bool) {
 	if len(groups) == 0 {
 		return
@@ -154,7 +159,8 @@ func (p *Plan) checkMembers(ctx context.Context, groups, shareGroups map[string]
 	}
 }
 
-// translate returns the offset of the first restored record that a group has not read.
+// translate returns the offset of the first restored record that a group has not read. A group that has read them
+// all gets the offset at which new records begin, above any margin.
 func translate(extent progress.Extent, committed kafka.Offset) kafka.Offset {
 	if extent.Diverged >= 0 {
 		committed = min(committed, extent.Diverged)
@@ -166,10 +172,10 @@ func translate(extent progress.Extent, committed kafka.Offset) kafka.Offset {
 	return committed
 }
 
-// moveFinishedReaders places the groups at the new end that have only markers and aborted records left to
-// read (invariant 13). Most clients commit the offset after their last record, so on a transactional
-// topic they stay one below the end, and would show the margin as lag. lastEnds has the offset after the
-// last restored record of the partitions that this run has read.
+// moveFinishedReaders moves a group to the end of the margin if it has only markers and aborted records left to
+// read (invariant 13). Most clients commit the offset after their last record, so on a transactional topic they
+// stay one below the log end, and the whole margin would show as their lag. lastEnds has the offset after the last
+// restored record of each partition that this run has read.
 func (t *Topic) moveFinishedReaders(lastEnds map[state.PartitionID]kafka.Offset) {
 	place := func(partition client.TopicPartition, offset int64) int64 {
 		lastEnd, read := lastEnds[t.partitionID(partition.Partition)]
@@ -198,6 +204,10 @@ func (t *Topic) isPastHeldEnd(partition int32, offset int64) bool {
 	return t.method == byImport && t.pending() && kafka.Offset(offset) > t.extents[partition].End
 }
 
+// commitOffsets commits the planned offsets of the consumer groups in some topics. A group keeps an offset that it
+// already has in the target (invariant 7), with a warning if that differs from the planned one. The exceptions are
+// those of isPastHeldEnd and replacesOffsets. A group that fails is added to failedGroups, which keeps its topics
+// unfinished, and does not stop the other groups.
 func (e *execution) commitOffsets(ctx context.Context, topics []*Topic) (warnings []string, err error) {
 	wanted := map[string]client.Offsets{}
 	byName := map[string]*Topic{}
@@ -222,19 +232,23 @@ func (e *execution) commitOffsets(ctx context.Context, topics []*Topic) (warning
 			e.failedGroups[group] = true
 			delete(wanted, group)
 		}
-		others := 0
+		differing := 0
 		for p, committed := range present[group] {
 			offset, ok := wanted[group][p]
-			if !ok || byName[p.Topic].isPastHeldEnd(p.Partition, committed.Offset) || e.replacesOffsets(byName[p.Topic]) {
+			if !ok {
+				continue
+			}
+			t := byName[p.Topic]
+			if mustReplace := t.isPastHeldEnd(p.Partition, committed.Offset) || e.replacesOffsets(t); mustReplace {
 				continue
 			}
 			if offset.Offset != committed.Offset {
-				others++
+				differing++
 			}
 			delete(wanted[group], p) // invariant 7
 		}
-		if others > 0 {
-			warnings = append(warnings, fmt.Sprintf("Group %s has committed its own offsets for %d restored partitions, and keeps them.", group, others))
+		if differing > 0 {
+			warnings = append(warnings, fmt.Sprintf("Group %s has committed its own offsets for %d restored partitions, and keeps them.", group, differing))
 		}
 	}
 	failures := make([]error, len(groups))

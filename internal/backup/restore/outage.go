@@ -21,31 +21,37 @@ const (
 	roundAllowance = 10 * time.Second
 )
 
-// windowOf returns how long before the requested time the records of a point may end.
-func windowOf(p point) time.Duration {
+// allowedLagOf returns how long before the requested time the records of a point may end.
+func allowedLagOf(p point) time.Duration {
 	return cmp.Or(time.Duration(p.Cluster.IntervalMs)*time.Millisecond, usualInterval) + roundAllowance
 }
 
-// wasDownUntil reports whether a running backup would have written another point after one, and before a time.
+// wasDownUntil reports whether the backup must have been down between a point and a time. A running backup writes
+// a point at least every state.MaxPause, even if the cluster is idle. For a point that records no interval, this
+// cannot be known.
 func wasDownUntil(last point, until time.Time) bool {
-	return last.Cluster.IntervalMs > 0 && until.Sub(last.Began) > state.MaxPause+windowOf(last)
+	return last.Cluster.IntervalMs > 0 && until.Sub(last.Began) > state.MaxPause+allowedLagOf(last)
 }
 
-// outage is a stretch without a consistent cut that contains the requested time. Later points have the
-// records of that stretch, so the restore adds those up to the time to the point before it (invariant 11).
+// outage is a period that contains the requested time, and in which the backup took no consistent cut, as when it
+// was down. A later point has the records of that period. The restore takes the last point up to the requested
+// time, and adds those of the later records that were written up to that time (invariant 11).
 type outage struct {
 	at time.Time
-	// base is the last point up to that time. later is the first cut after it, or else the newest point.
+	// base is the last point up to that time. later is the first consistent cut that has the records
+	// of that time, or else the newest point.
 	base, later point
-	// since is the last time at which the backup found the cluster as base has it.
+	// since is when the outage began: the start of the round of base, or of the last later round that found no
+	// change.
 	since  time.Time
 	topics []*outageTopic
-	// damage is set if the search of the later records has ended at an object that cannot be read.
-	damage error
+	// damageErr is set if the search of the later records has ended at an object that cannot be read.
+	damageErr error
 }
 
-// isUnfinished reports whether records up to the requested time can be beyond those that were searched.
-func (o *outage) isUnfinished() bool { return o.damage != nil || !o.isEndedBy(o.later.Header) }
+// isUnfinished reports whether the search may have missed records up to the requested time, because it has ended
+// at a damaged object, or the backup has not caught up with that time.
+func (o *outage) isUnfinished() bool { return o.damageErr != nil || !o.isEndedBy(o.later.Header) }
 
 // reachRequestedTime compares the plan's point, which is the last one up to Options.At, with that time.
 // If the point is too old, it adds the missing records or reports their loss.
@@ -53,11 +59,12 @@ func (p *Plan) reachRequestedTime(ctx context.Context) error {
 	o := &outage{at: p.options.At, base: p.point, since: p.point.Began}
 	// The time that a listing prints for a point selects that point, however long its round took.
 	namesPoint := o.at.Sub(o.base.Ended) < time.Millisecond
-	if o.base.index != nil || o.isCovered() || (namesPoint && o.base.IsCut()) {
+	baseIsEnough := o.isCovered() || (namesPoint && o.base.IsCut())
+	if o.base.isGeneration() || baseIsEnough {
 		return nil
 	}
 	// The user of "cluster backup" chooses when it runs, so a pause between its points is no outage.
-	if !o.base.Cluster.Chosen {
+	if !o.base.isOfContinuousBackup() {
 		p.warn("The restore point is %v older than the requested time. What was written in between is not restored.", o.at.Sub(o.base.Began).Round(time.Second))
 		return nil
 	}
@@ -65,7 +72,7 @@ func (p *Plan) reachRequestedTime(ctx context.Context) error {
 	switch {
 	case err != nil || o.isCovered():
 	case later == 0:
-		p.describeSilence(ctx)
+		p.describeTimeAfterNewestPoint(ctx)
 	default:
 		err = p.cutByTime(ctx, o, later)
 	}
@@ -79,7 +86,7 @@ func (p *Plan) reachRequestedTime(ctx context.Context) error {
 
 // isCovered reports whether the base point is as close to the requested time as the backup guarantees.
 func (o *outage) isCovered() bool {
-	return o.base.IsCut() && o.at.Sub(o.since) <= windowOf(o.base)
+	return o.base.IsCut() && o.at.Sub(o.since) <= allowedLagOf(o.base)
 }
 
 // findLaterPoint returns the number of outage.later, or zero if there is no later point or none is
@@ -105,7 +112,7 @@ func (p *Plan) findLaterPoint(ctx context.Context, o *outage) (number int64, err
 
 // isEndedBy reports whether a later point has all that was acknowledged before the requested time.
 func (o *outage) isEndedBy(h state.Header) bool {
-	return h.IsCut() && o.at.Sub(h.Began) <= windowOf(o.base)
+	return h.IsCut() && o.at.Sub(h.Began) <= allowedLagOf(o.base)
 }
 
 func (p *Plan) cutByTime(ctx context.Context, o *outage, later int64) (err error) {
@@ -119,9 +126,9 @@ func (p *Plan) cutByTime(ctx context.Context, o *outage, later int64) (err error
 	if err := p.scanOutage(ctx, o); err != nil {
 		return err
 	}
-	doubtful := o.settleTransactions()
+	uncertain := o.settleTransactions()
 	p.applyOutage(o)
-	p.describeOutage(o, doubtful)
+	p.describeOutage(o, uncertain)
 	return nil
 }
 
@@ -141,7 +148,7 @@ func (p *Plan) scanOutage(ctx context.Context, o *outage) error {
 	size := 0
 	for runs, err := range p.archive.journal.ReadUncommitted(ctx, added, from) {
 		if errors.Is(err, journal.ErrDamaged) {
-			o.damage = err
+			o.damageErr = err
 			return nil
 		}
 		if err != nil {
@@ -149,7 +156,7 @@ func (p *Plan) scanOutage(ctx context.Context, o *outage) error {
 		}
 		for _, run := range runs {
 			size += len(run.Batches)
-			if err := cuts[run.Partition].follow(run.Batches); err != nil {
+			if err := cuts[run.Partition].addBatches(run.Batches); err != nil {
 				return err
 			}
 		}
@@ -161,10 +168,12 @@ func (p *Plan) scanOutage(ctx context.Context, o *outage) error {
 	return nil
 }
 
-// describeSilence says what is known of a time after the newest point.
-func (p *Plan) describeSilence(ctx context.Context) {
-	silence := p.options.At.Sub(p.point.Began)
-	if silence <= windowOf(p.point) {
+// describeTimeAfterNewestPoint reports what may be missing if the requested time is later than the newest point.
+// It is a loss if the target still has the original topics and they have grown, or if the backup must have
+// stopped. Otherwise the cluster may only have been idle, and a warning is enough.
+func (p *Plan) describeTimeAfterNewestPoint(ctx context.Context) {
+	sinceNewest := p.options.At.Sub(p.point.Began)
+	if sinceNewest <= allowedLagOf(p.point) {
 		return
 	}
 	const remedy = "If the cluster still has those records, run the backup until it has caught up, and restore again."
@@ -175,7 +184,7 @@ func (p *Plan) describeSilence(ctx context.Context) {
 	case unseen > 0:
 		p.lose("The backup ends at %s, and lacks %d offsets of the cluster that are not known to be from after the requested time. %s", newest, unseen, remedy)
 	case stopped:
-		p.lose("The backup stopped after %s, which is %v before the requested time. What was written since is not restored. %s", newest, silence.Round(time.Second), remedy)
+		p.lose("The backup stopped after %s, which is %v before the requested time. What was written since is not restored. %s", newest, sinceNewest.Round(time.Second), remedy)
 	default:
 		p.warn("The backup has no restore point after %s. Either nothing has changed since, or the backup has stopped and lacks the later records.", newest)
 	}
@@ -194,7 +203,7 @@ func (p *Plan) countUnseenOffsets(ctx context.Context, until time.Time) (unseen 
 	if len(ends) == 0 {
 		return 0
 	}
-	ctx, cancel := context.WithTimeout(ctx, emptinessTimeout)
+	ctx, cancel := context.WithTimeout(ctx, diagnosticTimeout)
 	defer cancel()
 	partitions := slices.Collect(maps.Keys(ends))
 	latest, latestErr := p.options.Cluster.Admin.ListOffsets(ctx, client.LatestOffset, partitions...)
@@ -205,7 +214,8 @@ func (p *Plan) countUnseenOffsets(ctx context.Context, until time.Time) (unseen 
 	}
 	for partition, end := range ends {
 		reached := latest[partition]
-		// A later timestamp among the copied records hides those of the others, so all of them count.
+		// The lookup finds only the first record that is dated after the time. If that is one which the backup
+		// has, it says nothing about the records that the backup lacks, so all of those count.
 		if offset, found := firstLater[partition]; found && offset >= int64(end) {
 			reached = offset
 		}

@@ -13,9 +13,11 @@ const skewMs = 15_000
 
 // timeBounds are the times of an outage, as timestamps.
 type timeBounds struct {
-	// since is before the first record that the base point lacks, and until after the last of the later point.
+	// at is the requested time. The records that the later point adds to the base point were appended between
+	// since and until.
 	since, at, until kafka.TimestampMs
-	// ahead is how far the clock of a partition's producer has been seen ahead of the backup's.
+	// ahead is how far the clock of a partition's producer has been seen ahead of the backup's. A point shows that
+	// if it has a record that is dated after the point itself.
 	ahead kafka.TimestampMs
 }
 
@@ -25,7 +27,9 @@ type cutPhase int
 const (
 	// beforeTime holds while each batch is known to be from before the requested time.
 	beforeTime cutPhase = iota
-	// timeUnknown follows a batch whose timestamps cannot be the time of its append.
+	// timeUnknown follows a batch whose timestamps cannot be the time of its append. A plausible timestamp of a
+	// producer does not lead back to beforeTime. Only a batch that is certain to be from before the time does: one
+	// with a broker's timestamp, or one that the round of the base point has seen.
 	timeUnknown
 	// producerAfterTime follows a batch that its producer has dated after the time.
 	producerAfterTime
@@ -49,16 +53,17 @@ type partitionCut struct {
 	laterEnd kafka.Offset
 
 	phase cutPhase
-	// next is the offset after the last batch, and newest the largest timestamp before the requested time.
-	next   kafka.Offset
+	// next is the offset after the last batch that was examined.
+	next kafka.Offset
+	// newest is the largest timestamp that was accepted as the time of an append. It begins at bounds.since.
 	newest kafka.TimestampMs
 	// firstLater is the timestamp of the first batch that is dated after the time, or zero.
 	firstLater kafka.TimestampMs
-	// end is the end of the cut.
+	// end is the offset after the last batch that is restored.
 	end kafka.Offset
-	// undecided counts the records after end that may be from before the time. removed counts such offsets
-	// that had no record when they were copied.
-	undecided, removed int64
+	// ambiguous counts the records after end that may be from before the time. removed counts the offsets that may
+	// be from before the time, and whose records retention or compaction had removed before the backup copied them.
+	ambiguous, removed int64
 	producers          map[kafka.ProducerID]*producerCut
 }
 
@@ -92,8 +97,8 @@ func (c *partitionCut) skipTo(offset kafka.Offset) {
 	c.next = max(c.next, offset)
 }
 
-// follow takes the next whole batches.
-func (c *partitionCut) follow(batches []byte) error {
+// addBatches takes the next whole batches.
+func (c *partitionCut) addBatches(batches []byte) error {
 	for len(batches) > 0 {
 		h, err := record.ParseHeader(batches)
 		if err != nil {
@@ -102,7 +107,7 @@ func (c *partitionCut) follow(batches []byte) error {
 		if h.Size > len(batches) {
 			return record.ErrShort
 		}
-		if err := c.take(h, batches[:h.Size]); err != nil {
+		if err := c.addBatch(h, batches[:h.Size]); err != nil {
 			return err
 		}
 		batches = batches[h.Size:]
@@ -110,7 +115,7 @@ func (c *partitionCut) follow(batches []byte) error {
 	return nil
 }
 
-func (c *partitionCut) take(h record.Header, batch []byte) error {
+func (c *partitionCut) addBatch(h record.Header, batch []byte) error {
 	if h.Count == 0 {
 		c.skipTo(h.NextOffset())
 		return nil
@@ -145,6 +150,8 @@ func (c *partitionCut) take(h record.Header, batch []byte) error {
 	return nil
 }
 
+// takeBrokerTime applies a marker or a batch with LogAppendTime. If it is dated up to the requested time, the cut
+// gets it and all batches before it, also the ambiguous ones. Otherwise the cut is final.
 func (c *partitionCut) takeBrokerTime(h record.Header) {
 	if c.phase == brokerAfterTime || h.MaxTimestamp > c.bounds.at {
 		c.phase = brokerAfterTime
@@ -156,26 +163,31 @@ func (c *partitionCut) takeBrokerTime(h record.Header) {
 
 // include extends the cut over a batch that is from before the time, and so over all earlier ones.
 func (c *partitionCut) include(h record.Header) {
-	// The records of a transaction wait for its marker. Without it they would be unused offsets at the end.
+	// The cut takes in transactional records only when it passes a later batch, such as their marker. If it ended
+	// with records whose transaction is left out, the restored log would end with unused offsets.
 	awaitsMarker := h.Attributes.IsTransactional() && !h.Attributes.IsControl()
 	if !awaitsMarker || c.phase != beforeTime {
 		c.end = h.NextOffset()
 	}
 	c.phase = beforeTime
-	c.undecided = 0
+	c.ambiguous = 0
 }
 
+// takeProducerTime applies a batch with CreateTime. A timestamp that is more than skewMs after the later point
+// cannot be true, so it does not count as one after the requested time.
 func (c *partitionCut) takeProducerTime(h record.Header, times batchTimes) {
 	datedLater := times.newest > c.bounds.at && times.newest <= c.bounds.until+skewMs
 	plausible := times.oldest >= c.newest-skewMs && times.newest <= c.bounds.at
 	seenByBase := h.NextOffset() <= c.saved.Wanted
-	undecided := times.count
+	ambiguous := times.count
 	switch {
 	case datedLater || c.phase == producerAfterTime:
-		// A producer's clock may be ahead, so a record that is dated well before the time is in doubt.
+		// The cut ends before this batch. But the clock of one producer may be ahead, so a record from here on
+		// that is dated well before the time may really be from before it, and counts as ambiguous.
 		c.phase = producerAfterTime
-		undecided = times.wellBefore
+		ambiguous = times.wellBefore
 	case seenByBase:
+		// The round of the base point saw the log end above this batch, so it had been appended by then.
 		c.include(h)
 		return
 	case plausible && c.phase == beforeTime:
@@ -187,14 +199,15 @@ func (c *partitionCut) takeProducerTime(h record.Header, times batchTimes) {
 	}
 	// The records of a transaction count from its marker on.
 	if !h.Attributes.IsTransactional() {
-		c.undecided += undecided
+		c.ambiguous += ambiguous
 	}
 }
 
 // batchTimes sums up the timestamps of a batch.
 type batchTimes struct {
 	oldest, newest kafka.TimestampMs
-	// wellBefore counts the records that are dated within the outage, and may be from more than skewMs before the time.
+	// count is the number of records. wellBefore counts those that are dated no more than skewMs before the outage,
+	// and more than skewMs before the requested time once timeBounds.ahead is subtracted.
 	count, wellBefore int64
 }
 

@@ -12,22 +12,22 @@ import (
 )
 
 // describeOutage says what the cut by time has added, and what it could not add or decide (invariant 11).
-func (p *Plan) describeOutage(o *outage, doubtfulProducers int) {
+func (p *Plan) describeOutage(o *outage, uncertainProducers int) {
 	var added int64
-	var rebuilt []string
-	p.undecided = map[state.ID]int64{}
+	var staysAtBase []string
+	p.missingFromCuts = map[state.ID]int64{}
 	for _, t := range o.topics {
 		for _, c := range t.cuts {
 			added += c.added()
 		}
-		if t.rebuilt {
-			rebuilt = append(rebuilt, t.later.Name)
+		if t.staysAtBase {
+			staysAtBase = append(staysAtBase, t.later.Name)
 		}
 		p.describeOutageOf(o, t)
 	}
-	if o.damage != nil {
+	if o.damageErr != nil {
 		p.lose("Records and all transactions between %s and the requested time are missing, because the search for them has ended at a damaged object: %v. "+
-			"--generation %d with --topic, --as and --allow-gaps restores the intact ones, together with later records.", formatTime(o.since), o.damage, o.later.Number)
+			"--generation %d with --topic, --as and --allow-gaps restores the intact ones, together with later records.", formatTime(o.since), o.damageErr, o.later.Number)
 	} else if o.isUnfinished() {
 		p.lose("The backup has not caught up since restore point %d, so records and all transactions between %s and the requested time are missing. "+
 			"If the cluster still has them, run the backup until a point is complete, and restore again.", o.base.Number, formatTime(o.since))
@@ -38,12 +38,12 @@ func (p *Plan) describeOutage(o *outage, doubtfulProducers int) {
 	p.warn("The backup has no complete restore point between %s and the requested time. The topics get %d more offsets from point %d, chosen by their timestamps up to %s. "+
 		"A producer that backdates its records can defeat that, so check the last ones. Positions and settings are those of point %d, so groups read the added records again.",
 		formatTime(o.since), added, o.later.Number, formatExactTime(o.at.Truncate(time.Millisecond)), o.base.Number)
-	if len(rebuilt) > 0 {
-		p.note("These topics stay as in point %d, because they must match the positions, and their applications write the rest again: %s.", o.base.Number, strings.Join(rebuilt, ", "))
+	if len(staysAtBase) > 0 {
+		p.note("These topics stay as in point %d, because they must match the positions, and their applications write the rest again: %s.", o.base.Number, strings.Join(staysAtBase, ", "))
 	}
-	if doubtfulProducers > 0 {
+	if uncertainProducers > 0 {
 		p.lose("A transaction can be restored in part, because producers with transactions of version 1 (%d) may have been committing at the requested time. "+
-			"Choose a slightly different time, or use --generation %d.", doubtfulProducers, o.base.Number)
+			"Choose a slightly different time, or use --generation %d.", uncertainProducers, o.base.Number)
 	}
 	p.describeRepeats(o)
 	p.describeLateSchemas(o)
@@ -51,11 +51,11 @@ func (p *Plan) describeOutage(o *outage, doubtfulProducers int) {
 
 func (p *Plan) describeOutageOf(o *outage, t *outageTopic) {
 	name := t.later.Name
-	undecided, removed := t.countDoubts()
-	p.undecided[t.id] = undecided + removed + t.uncut
+	ambiguous, removed := t.countMissing()
+	p.missingFromCuts[t.id] = ambiguous + removed + t.uncut
 	remedy := fmt.Sprintf("--generation %d with --topic and --as restores all that the backup has of them, together with later records.", t.source.Number)
-	if undecided > 0 {
-		p.lose("Topic %s lacks %d records that may be from before the requested time, because their timestamps do not show when they were written. %s", name, undecided, remedy)
+	if ambiguous > 0 {
+		p.lose("Topic %s lacks %d records that may be from before the requested time, because their timestamps do not show when they were written. %s", name, ambiguous, remedy)
 	}
 	if t.uncut > 0 {
 		p.lose("Topic %s lacks %d offsets that were written between %s and %s, because they cannot be cut by time: %s. %s",
@@ -65,8 +65,8 @@ func (p *Plan) describeOutageOf(o *outage, t *outageTopic) {
 		p.lose("Topic %s lacks %d offsets that may be from before the requested time, because retention or compaction removed them before they were copied. "+
 			"--generation %d and --generation %d restore the topic as it was before and after the outage.", name, removed, o.base.Number, t.source.Number)
 	}
-	switch endsEarly := o.at.Sub(t.source.Began) > windowOf(o.base); {
-	case t.rebuilt || t.later.Kind == state.Unprotected:
+	switch endsEarly := o.at.Sub(t.source.Began) > allowedLagOf(o.base); {
+	case t.staysAtBase || t.later.Kind == state.Unprotected:
 	case t.deleted && (endsEarly || t.behind):
 		// The points of 0.4 do not show whether the cluster was only idle until the deletion.
 		report := p.lose
@@ -81,17 +81,20 @@ func (p *Plan) describeOutageOf(o *outage, t *outageTopic) {
 	}
 }
 
-func (t *outageTopic) countDoubts() (undecided, removed int64) {
+// countMissing returns the sums of the fields ambiguous and removed of the partitions, without the removals that
+// lose nothing.
+func (t *outageTopic) countMissing() (ambiguous, removed int64) {
 	policy := cmp.Or(t.later.Configs["cleanup.policy"], t.later.Inherited["cleanup.policy"])
 	for _, c := range t.cuts {
-		undecided += c.undecided
-		// Compaction loses nothing if the cut has every record that can have replaced another.
+		ambiguous += c.ambiguous
+		// A record that compaction has removed is no loss if the cut has the record that replaced it. That is
+		// certain if the cut has all records of the later point, and the log start has not moved.
 		hasReplacements := c.end == c.laterEnd && len(c.leftOut()) == 0 && c.saved.Start == t.source.Partitions[c.id].Start
 		if policy != "compact" || !hasReplacements {
 			removed += c.removed
 		}
 	}
-	return undecided, removed
+	return ambiguous, removed
 }
 
 // whyUncut is the reason for which a partition cannot be cut by time.
@@ -110,7 +113,8 @@ func (p *Plan) describeRepeats(o *outage) {
 	readers := map[string]bool{}
 	for key, position := range o.later.Positions {
 		moved := o.base.Positions[key].Offset != position.Offset
-		if moved && !key.Share && !p.options.SkipOffsets && p.options.selects(o.later.Topics[key.Topic].Name) {
+		isRestored := !p.options.SkipOffsets && p.options.selects(o.later.Topics[key.Topic].Name)
+		if moved && !key.Share && isRestored {
 			readers["group "+key.Group] = true
 		}
 	}

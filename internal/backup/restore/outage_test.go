@@ -36,7 +36,7 @@ func (l *outageLog) add(options record.BatchOptions, records ...record.Record) {
 	}
 	batch, err := builder.Build()
 	if err == nil {
-		err = l.cut.follow(batch)
+		err = l.cut.addBatches(batch)
 	}
 	if err != nil {
 		l.t.Fatal(err)
@@ -44,7 +44,7 @@ func (l *outageLog) add(options record.BatchOptions, records ...record.Record) {
 	l.end += kafka.Offset(len(records))
 }
 
-func TestTheRecordsOfAClockThatWasSeenAheadAreInDoubt(t *testing.T) {
+func TestTheRecordsOfAClockThatWasSeenAheadAreAmbiguous(t *testing.T) {
 	plain := state.Partition{Extents: []state.Extent{{Copy: 1}}}
 	before := plain
 	before.Progress.Newest = testBounds.since + 60_000
@@ -55,8 +55,8 @@ func TestTheRecordsOfAClockThatWasSeenAheadAreInDoubt(t *testing.T) {
 		for _, second := range []int64{1490, 1510, 1540, 1570} {
 			l.add(record.BatchOptions{}, record.Record{Timestamp: second * 1000})
 		}
-		if l.cut.end != 1 || l.cut.undecided != 2 {
-			t.Errorf("with a clock that is a minute ahead, the cut ends at %d, and %d records are undecided", l.cut.end, l.cut.undecided)
+		if l.cut.end != 1 || l.cut.ambiguous != 2 {
+			t.Errorf("with a clock that is a minute ahead, the cut ends at %d, and %d records are undecided", l.cut.end, l.cut.ambiguous)
 		}
 	}
 }
@@ -96,7 +96,7 @@ func TestALogIsCutWhereItsTimestampsDecide(t *testing.T) {
 			}
 			l.add(options, records...)
 		}
-		if got := fmt.Sprintf("end %d, undecided %d, removed %d", l.cut.end, l.cut.undecided, l.cut.removed); got != test.want {
+		if got := fmt.Sprintf("end %d, undecided %d, removed %d", l.cut.end, l.cut.ambiguous, l.cut.removed); got != test.want {
 			t.Errorf("%s: %s, want %s", test.name, got, test.want)
 		}
 	}
@@ -161,7 +161,7 @@ func (w writtenTransaction) countRestored() (count int) {
 
 func TestACutByTimeSplitsNoTransactionUnnoticed(t *testing.T) {
 	const histories = 400
-	doubts := 0
+	uncertainHistories := 0
 	for seed := range uint64(histories) {
 		version := 1 + int(seed%2)
 		logs := []*outageLog{newOutageLog(t), newOutageLog(t), newOutageLog(t)}
@@ -169,7 +169,7 @@ func TestACutByTimeSplitsNoTransactionUnnoticed(t *testing.T) {
 		o := &outage{at: time.UnixMilli(testBounds.at), base: noPoint(), later: noPoint()}
 		o.later.Began = time.UnixMilli(testBounds.until)
 		o.topics = []*outageTopic{{cuts: []*partitionCut{logs[0].cut, logs[1].cut, logs[2].cut}}}
-		doubtful := o.settleTransactions() > 0
+		uncertain := o.settleTransactions() > 0
 		split := false
 		for i, txn := range committed {
 			restored := txn.countRestored()
@@ -178,14 +178,14 @@ func TestACutByTimeSplitsNoTransactionUnnoticed(t *testing.T) {
 				t.Errorf("seed %d: transaction %d has %d of %d records", seed, i, restored, len(txn.offsets))
 			}
 		}
-		if split != doubtful || (split && version == 2) {
-			t.Errorf("seed %d, version %d: split: %v, reported: %v", seed, version, split, doubtful)
+		if split != uncertain || (split && version == 2) {
+			t.Errorf("seed %d, version %d: split: %v, reported: %v", seed, version, split, uncertain)
 		}
-		if doubtful {
-			doubts++
+		if uncertain {
+			uncertainHistories++
 		}
 	}
-	if doubts == 0 {
+	if uncertainHistories == 0 {
 		t.Error("no history has a transaction across the time")
 	}
 }

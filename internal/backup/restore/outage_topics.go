@@ -13,39 +13,39 @@ import (
 // outageTopic is a selected topic that the base point or a later one has.
 type outageTopic struct {
 	id state.ID
-	// source is the last point up to outage.later that has the topic, and later the topic in it.
+	// source is the last point up to outage.later that has the topic. later is the topic as that point describes it.
 	source point
 	later  state.Topic
 	// created is set if the base point lacks the topic, and deleted if the later point does.
 	created, deleted bool
-	// rebuilt is set if it stays as the base point has it, because its owner writes the later records again.
-	rebuilt bool
-	cuts    []*partitionCut
-	// uncut counts the offsets that the source adds to the partitions which cannot be cut. behind is set
-	// if the source lacks records of its own time.
+	// staysAtBase is set if it stays as the base point has it, because its owner writes the later records again.
+	staysAtBase bool
+	cuts        []*partitionCut
+	// uncut counts the offsets that the point in source adds to the partitions which cannot be cut. behind is set
+	// if that point lacks records that had been written by its own time.
 	uncut  int64
 	behind bool
 }
 
-// listOutageTopics sets outage.topics, in the order of their names and then of their lives.
+// listOutageTopics sets outage.topics, in the order of their names and then oldest incarnation first.
 func (p *Plan) listOutageTopics(ctx context.Context, o *outage) error {
 	sources := map[int64]point{o.base.Number: o.base, o.later.Number: o.later}
-	lives := livesOf(o.later)
+	incarnations := incarnationsOf(o.later)
 	owners := p.restoredGroups(o)
-	for _, name := range slices.Sorted(maps.Keys(lives)) {
-		for _, l := range slices.Backward(lives[name]) {
-			if l.last < o.base.Number || !p.options.selects(name) {
+	for _, name := range slices.Sorted(maps.Keys(incarnations)) {
+		for _, inc := range slices.Backward(incarnations[name]) {
+			if inc.lastPoint < o.base.Number || !p.options.selects(name) {
 				continue
 			}
-			if _, loaded := sources[l.last]; !loaded {
-				source, err := p.archive.load(ctx, l.last)
+			if _, loaded := sources[inc.lastPoint]; !loaded {
+				source, err := p.archive.load(ctx, inc.lastPoint)
 				if err != nil {
 					return err
 				}
-				sources[l.last] = source
+				sources[inc.lastPoint] = source
 			}
-			if source := sources[l.last]; source.Topics[l.id].Kind != state.Followed {
-				o.topics = append(o.topics, o.newTopic(l.id, source, owners))
+			if source := sources[inc.lastPoint]; source.Topics[inc.id].Kind != state.Followed {
+				o.topics = append(o.topics, o.newTopic(inc.id, source, owners))
 			}
 		}
 	}
@@ -68,9 +68,10 @@ func (p *Plan) restoredGroups(o *outage) []string {
 func (o *outage) newTopic(id state.ID, source point, groups []string) *outageTopic {
 	saved, inBase := o.base.Topics[id]
 	t := &outageTopic{id: id, source: source, later: source.Topics[id], created: !inBase, deleted: source.Number != o.later.Number}
-	// Positions and the state of a Streams application must be of the moment of the groups' positions.
-	t.rebuilt = t.later.Role == state.ConnectOffsets || slices.ContainsFunc(groups, func(group string) bool { return isStreamsTopic(group, t.later.Name) })
-	if t.rebuilt || t.later.Kind == state.Unprotected {
+	// Committed offsets are restored from the base point. The source offsets of Connect and the internal topics of
+	// a Streams application must be of that same moment, so they get no later records.
+	t.staysAtBase = t.later.Role == state.ConnectOffsets || slices.ContainsFunc(groups, func(group string) bool { return isStreamsTopic(group, t.later.Name) })
+	if t.staysAtBase || t.later.Kind == state.Unprotected {
 		return t
 	}
 	// "cluster backup" has tiered topics beside the copied ones, and those end at the point.
@@ -80,7 +81,8 @@ func (o *outage) newTopic(id state.ID, source point, groups []string) *outageTop
 		partition := state.PartitionID{Topic: id, Partition: number}
 		base := o.base.Partitions[partition]
 		later := source.Partitions[partition]
-		t.behind = t.behind || (canCut && (later.Missing() > 0 || !later.Oldest.IsZero()))
+		lacksRecords := later.Missing() > 0 || !later.Oldest.IsZero()
+		t.behind = t.behind || (canCut && lacksRecords)
 		if c := newPartitionCut(partition, base, later, bounds); c != nil && canCut {
 			t.cuts = append(t.cuts, c)
 		} else {

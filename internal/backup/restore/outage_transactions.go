@@ -26,6 +26,7 @@ type producerCut struct {
 	// first is the first part that the base point lacks.
 	first *transactionPart
 	// before is the last part that committed up to the time, and after is the next one. Both may be nil.
+	// leftOut reads after, so settleTransactions leaves out an earlier part by making it after.
 	before, after *transactionPart
 }
 
@@ -73,7 +74,8 @@ func (c *partitionCut) endTransaction(h record.Header, batch []byte) error {
 	}
 	return eachRecord(batch, func(r *record.Record) error {
 		kind, err := record.ParseControlKey(r.Key)
-		if err != nil || p.after == nil || (kind != record.ControlCommit && kind != record.ControlAbort) {
+		isMarker := kind == record.ControlCommit || kind == record.ControlAbort
+		if err != nil || p.after == nil || !isMarker {
 			return err
 		}
 		part := p.after
@@ -113,8 +115,12 @@ func (c *partitionCut) hasNewTransactions() bool {
 }
 
 // settleTransactions leaves out the transactions that have markers on both sides of the requested time.
-// It returns the number of producers that may have such a transaction of version 1, which nothing identifies.
-func (o *outage) settleTransactions() (doubtful int) {
+//
+// The markers of a transaction reach its partitions at slightly different times, so the cut can have the commit in
+// one partition and not in another. With transactions of version 2, the producer epoch identifies the parts of one
+// transaction, and all of them are left out. With version 1 nothing identifies them, so they stay as they are. The
+// result is the number of producers that may have such a split transaction of version 1.
+func (o *outage) settleTransactions() (uncertain int) {
 	producers := map[kafka.ProducerID][]*producerCut{}
 	for _, t := range o.topics {
 		for _, c := range t.cuts {
@@ -130,13 +136,14 @@ func (o *outage) settleTransactions() (doubtful int) {
 				p.after = p.first
 			}
 		} else if !settleProducer(partitions) {
-			doubtful++
+			uncertain++
 		}
 	}
-	return doubtful
+	return uncertain
 }
 
-// settleProducer reports whether the transactions of one producer are known to be whole.
+// settleProducer leaves out the last transaction that a producer committed before the time, if it is of version 2
+// and has a part after the time. It returns false if a transaction of version 1 may be split.
 func settleProducer(partitions []*producerCut) bool {
 	committed := slices.DeleteFunc(slices.Clone(partitions), func(p *producerCut) bool { return p.before == nil })
 	if len(committed) == 0 {
@@ -161,7 +168,11 @@ func settleProducer(partitions []*producerCut) bool {
 
 // mayContinue reports whether the part after the time can be of the producer's last transaction before it.
 func (p *producerCut) mayContinue(last *transactionPart) bool {
-	if p.after == nil || p.after.aborted || p.after.Included || p.after.Epoch != last.Epoch {
+	if p.after == nil {
+		return false
+	}
+	isDecided := p.after.aborted || p.after.Included
+	if isDecided || p.after.Epoch != last.Epoch {
 		return false
 	}
 	// A transaction has one marker in a partition, and no record is newer than a marker of its transaction.

@@ -19,7 +19,7 @@ import (
 
 // piece is a segment that is restored. Its records up to end, exclusive, belong to the history.
 type piece struct {
-	*stored
+	*sourceSegment
 	end kafka.Offset
 }
 
@@ -28,13 +28,13 @@ func (p piece) whole() bool { return p.end == p.manifest.Segment.Last+1 }
 // partition is the plan of one partition of a tiered topic.
 type partition struct {
 	source   *bucket.Bucket
-	segments []*stored
+	segments []*sourceSegment
 	saved    state.Partition
 	choice   History
 	// stopsAtPoint leaves out the records after the end that the restore point wanted.
 	stopsAtPoint bool
-	// bare are the segments that have a log and no manifest.
-	bare []bucket.Name
+	// withoutManifest are the segments that have a log and no manifest.
+	withoutManifest []bucket.Name
 
 	// history is the one that is restored. It ends with the last piece.
 	history remotelog.History
@@ -51,11 +51,11 @@ type partition struct {
 var errDefect = errors.New("a segment has a defect")
 
 func (p *partition) plan(ctx context.Context, closingEpoch kafka.LeaderEpoch) error {
-	slices.SortFunc(p.segments, func(a, b *stored) int {
+	slices.SortFunc(p.segments, func(a, b *sourceSegment) int {
 		return cmp.Or(cmp.Compare(a.name.Start, b.name.Start), slices.Compare(a.name.ID[:], b.name.ID[:]))
 	})
 	for {
-		*p = partition{source: p.source, segments: p.segments, saved: p.saved, choice: p.choice, stopsAtPoint: p.stopsAtPoint, bare: p.bare}
+		*p = partition{source: p.source, segments: p.segments, saved: p.saved, choice: p.choice, stopsAtPoint: p.stopsAtPoint, withoutManifest: p.withoutManifest}
 		for _, s := range p.segments {
 			s.rebuilt = nil
 		}
@@ -75,7 +75,7 @@ func (p *partition) plan(ctx context.Context, closingEpoch kafka.LeaderEpoch) er
 }
 
 // readEnd downloads the state at the end of a segment.
-func (p *partition) readEnd(ctx context.Context, s *stored) (end inspect.SegmentEnd, err error) {
+func (p *partition) readEnd(ctx context.Context, s *sourceSegment) (end inspect.SegmentEnd, err error) {
 	if s.rebuilt != nil {
 		return inspect.DecodeIndexes(s.manifest, *s.rebuilt)
 	}
@@ -91,7 +91,7 @@ func (p *partition) readEnd(ctx context.Context, s *stored) (end inspect.Segment
 	return end, err
 }
 
-func (s *stored) noteDefect(err error) error {
+func (s *sourceSegment) noteDefect(err error) error {
 	if !inspect.IsUnusable(err) {
 		return err
 	}
@@ -117,11 +117,11 @@ func lastEpoch(epochs []kafka.EpochStart) kafka.LeaderEpoch {
 
 // newestHistory returns the history of the last segment of the highest leader epoch.
 func (p *partition) newestHistory(ctx context.Context) (remotelog.History, error) {
-	usable := slices.DeleteFunc(slices.Clone(p.segments), func(s *stored) bool { return s.defect != nil })
+	usable := slices.DeleteFunc(slices.Clone(p.segments), func(s *sourceSegment) bool { return s.defect != nil })
 	if len(usable) == 0 {
 		return remotelog.History{}, nil
 	}
-	newest := slices.MaxFunc(usable, func(a, b *stored) int {
+	newest := slices.MaxFunc(usable, func(a, b *sourceSegment) int {
 		x := a.manifest.Segment
 		y := b.manifest.Segment
 		return cmp.Or(cmp.Compare(lastEpoch(x.Epochs), lastEpoch(y.Epochs)), cmp.Compare(x.Last, y.Last))
@@ -135,7 +135,7 @@ func (p *partition) newestHistory(ctx context.Context) (remotelog.History, error
 }
 
 // epochsOf returns the leader epochs of the log that a segment was part of, up to its end. There is at least one.
-func (p *partition) epochsOf(ctx context.Context, s *stored) ([]kafka.EpochStart, error) {
+func (p *partition) epochsOf(ctx context.Context, s *sourceSegment) ([]kafka.EpochStart, error) {
 	if s.badIndexes != nil {
 		return p.deriveEpochs(ctx, s)
 	}
@@ -196,20 +196,20 @@ func (p *partition) chooseHistory(ctx context.Context) (err error) {
 
 // choosePieces covers the history with as few segments as possible (invariant 2).
 func (p *partition) choosePieces() {
-	foreign := 0
+	ofOtherHistory := 0
 	deleted := 0
 	for _, s := range p.segments {
 		if s.defect != nil {
 			continue
 		}
 		segment := s.manifest.Segment
-		next := piece{stored: s, end: p.history.SharedEnd(segment)}
+		next := piece{sourceSegment: s, end: p.history.SharedEnd(segment)}
 		switch {
 		case segment.Last < p.history.LogStart:
 			deleted++
 		case next.end <= max(segment.Start, p.history.LogStart):
-			foreign++
-		case next.end > p.reached(len(p.pieces)) || (next.end == p.reached(len(p.pieces)) && next.whole() && !p.pieces[len(p.pieces)-1].whole()):
+			ofOtherHistory++
+		case p.isImprovedBy(next):
 			for len(p.pieces) > 0 && segment.Start <= max(p.reached(len(p.pieces)-1), p.pieces[len(p.pieces)-1].name.Start) {
 				p.pieces = p.pieces[:len(p.pieces)-1]
 			}
@@ -217,12 +217,22 @@ func (p *partition) choosePieces() {
 		}
 	}
 	p.history.LogEnd = p.reached(len(p.pieces))
-	if foreign > 0 {
-		p.notes = append(p.notes, fmt.Sprintf("it follows the history of leader epoch %d, and leaves out the segments of another history (%d)", lastEpoch(p.history.Epochs), foreign))
+	if ofOtherHistory > 0 {
+		p.notes = append(p.notes, fmt.Sprintf("it follows the history of leader epoch %d, and leaves out the segments of another history (%d)", lastEpoch(p.history.Epochs), ofOtherHistory))
 	}
 	if deleted > 0 {
 		p.notes = append(p.notes, fmt.Sprintf("it leaves out the segments below its log start %d (%d)", p.history.LogStart, deleted))
 	}
+}
+
+// isImprovedBy reports whether a piece reaches further than the chosen ones, or ends at the same offset and is
+// a whole segment where the last chosen one is not. The piece must end above the log start.
+func (p *partition) isImprovedBy(next piece) bool {
+	reached := p.reached(len(p.pieces))
+	if next.end != reached {
+		return next.end > reached
+	}
+	return next.whole() && !p.pieces[len(p.pieces)-1].whole()
 }
 
 // reached returns the end of the first n pieces.
@@ -248,15 +258,15 @@ func (p *partition) findGaps() {
 			p.addGap(from, to, " (retention may have deleted them after the backup)")
 		default:
 			p.notes = append(p.notes, fmt.Sprintf("its oldest segment begins at offset %d", to))
-			p.notes = append(p.notes, p.bareLogsIn(from, to)...)
+			p.notes = append(p.notes, p.describeLogsWithoutManifest(from, to)...)
 		}
 	}
 	if p.extent.Diverged < 0 && p.saved.End > end {
 		p.addGap(end, p.saved.End, " (they had been uploaded at the time of the backup)")
 	} else if defects := p.defectsIn(end, math.MaxInt64); len(defects) > 0 {
-		p.gaps = append(p.gaps, fmt.Sprintf("the offsets from %d on cannot be read: %s", end, strings.Join(append(defects, p.bareLogsIn(end, math.MaxInt64)...), "; ")))
+		p.gaps = append(p.gaps, fmt.Sprintf("the offsets from %d on cannot be read: %s", end, strings.Join(append(defects, p.describeLogsWithoutManifest(end, math.MaxInt64)...), "; ")))
 	} else {
-		p.notes = append(p.notes, p.bareLogsIn(end, math.MaxInt64)...)
+		p.notes = append(p.notes, p.describeLogsWithoutManifest(end, math.MaxInt64)...)
 	}
 	if len(p.pieces) > 0 {
 		p.history.LogStart = max(p.history.LogStart, p.pieces[0].name.Start)
@@ -266,7 +276,7 @@ func (p *partition) findGaps() {
 func (p *partition) addGap(from, to kafka.Offset, remark string) {
 	p.extent.Gaps += int64(min(to, p.history.LogEnd) - from)
 	gap := fmt.Sprintf("offsets %d to %d are missing%s", from, to-1, remark)
-	p.gaps = append(p.gaps, strings.Join(slices.Concat([]string{gap}, p.defectsIn(from, to), p.bareLogsIn(from, to)), ": "))
+	p.gaps = append(p.gaps, strings.Join(slices.Concat([]string{gap}, p.defectsIn(from, to), p.describeLogsWithoutManifest(from, to)), ": "))
 }
 
 // defectsIn describes the unusable segments that hold, or may hold, some offsets of a range.
@@ -280,7 +290,7 @@ func (p *partition) defectsIn(from, to kafka.Offset) []string {
 		end := kafka.Offset(math.MaxInt64)
 		if s.manifest != nil {
 			end = s.manifest.Segment.Last + 1
-		} else if next := slices.IndexFunc(p.segments[i:], func(n *stored) bool { return n.name.Start > s.name.Start }); next >= 0 {
+		} else if next := slices.IndexFunc(p.segments[i:], func(n *sourceSegment) bool { return n.name.Start > s.name.Start }); next >= 0 {
 			end = p.segments[i+next].name.Start
 		}
 		if s.name.Start < to && end > from {
@@ -290,10 +300,10 @@ func (p *partition) defectsIn(from, to kafka.Offset) []string {
 	return defects
 }
 
-// bareLogsIn describes the logs without a manifest that may hold some offsets of a range that no piece has.
-func (p *partition) bareLogsIn(from, to kafka.Offset) []string {
+// describeLogsWithoutManifest describes the logs without a manifest that may hold some offsets of a range that no piece has.
+func (p *partition) describeLogsWithoutManifest(from, to kafka.Offset) []string {
 	var texts []string
-	for _, name := range p.bare {
+	for _, name := range p.withoutManifest {
 		replaced := slices.ContainsFunc(p.pieces, func(x piece) bool { return x.name.Start >= name.Start && x.name.Start < from })
 		if name.Start < to && !replaced {
 			texts = append(texts, fmt.Sprintf("%q has records from offset %d on, but cannot be restored without its %s object, which is lost or belongs to an unfinished upload or deletion",

@@ -106,10 +106,10 @@ func snapshotOf(open map[kafka.ProducerID]kafka.Offset) []byte {
 }
 
 func (s *source) plan(saved state.Partition, choice History) *partition {
-	found, bare, err := readSource(s.t.Context(), Options{Source: s.bucket, Parallelism: 2, Progress: func(string, ...any) {}}, Options{}.selects)
+	found, withoutManifest, err := readSource(s.t.Context(), Options{Source: s.bucket, Parallelism: 2, Progress: func(string, ...any) {}}, Options{}.selects)
 	check(s.t, err)
 	p := &partition{source: s.bucket, saved: saved, choice: choice}
-	p.bare = bare[kafka.TopicIDPartition{ID: kafka.UUID{1}, Topic: "t"}]
+	p.withoutManifest = withoutManifest[kafka.TopicIDPartition{ID: kafka.UUID{1}, Topic: "t"}]
 	if len(found) > 0 {
 		p.segments = found["t"][0].partitions[0]
 	}

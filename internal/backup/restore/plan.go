@@ -30,9 +30,9 @@ type Options struct {
 	// Cluster is the target. Target is its bucket, which only tiered topics need; it may be nil.
 	Cluster        *inspect.Cluster
 	Source, Target *bucket.Bucket
-	// Generation is the number of the restore point, and At a time at or before which it was taken.
-	// Without either, the newest point that has Topics is used. Only At leaves out later uploads of
-	// tiered topics.
+	// Generation is the number of the restore point, or zero to let the plan choose. At asks for the records
+	// up to a time. Without either, the newest point that has Topics is used. A tiered topic also gets the
+	// segments that were uploaded after the point, unless At is set.
 	Generation int64
 	At         time.Time
 	// Topics selects topics, and is empty for the whole cluster. As renames the only one.
@@ -71,7 +71,8 @@ type Plan struct {
 	Until time.Time `json:"until,omitzero"`
 	// NewOffsets is set if copied records do not keep their offsets.
 	NewOffsets bool `json:"newOffsets"`
-	// ACLs, Quotas, Defaults and GroupConfigs count what the target lacks, and Groups those that get offsets.
+	// ACLs, Quotas, Defaults and GroupConfigs count the settings that the target lacks. Groups counts the
+	// groups that get positions.
 	ACLs         int `json:"acls"`
 	Quotas       int `json:"quotas"`
 	Defaults     int `json:"clusterDefaults"`
@@ -86,9 +87,11 @@ type Plan struct {
 	options Options
 	archive *archive
 	point   point
-	// cuts has the topics that get records of later points, and undecided counts the offsets that they may lack.
-	cuts      map[state.ID]timeCut
-	undecided map[state.ID]int64
+	// cuts has the topics that get records of later points.
+	cuts map[state.ID]timeCut
+	// missingFromCuts counts, by topic, the offsets of an outage that are not restored and may be from before the
+	// requested time.
+	missingFromCuts map[state.ID]int64
 	// positions are those of the point.
 	positions positionsByTopic
 	brokers   inspect.Brokers
@@ -97,14 +100,14 @@ type Plan struct {
 	existing map[string]inspect.Topic
 	// earlier has those of the existing topics that a restore has created.
 	earlier map[string]earlierRun
-	// stored is what earlier runs have written to the target's bucket, by topic.
-	stored map[string]progress.Topic
+	// segmentProgress is what earlier runs have written to the target's bucket, by topic.
+	segmentProgress map[string]progress.Topic
 	// servesGaps is set if the target's brokers get every common client past a gap.
 	servesGaps bool
 	// inPlace is set if the point is of the target itself.
-	inPlace  bool
-	access   access
-	bareLogs bareLogs
+	inPlace             bool
+	access              access
+	logsWithoutManifest logsWithoutManifest
 }
 
 // findings are what a plan tells its reader.
@@ -177,7 +180,7 @@ func (p *Plan) planTopics(ctx context.Context) error {
 		return err
 	}
 	if err := p.planCopiedRecords(ctx); err != nil {
-		return fromError(err)
+		return sourceError(err)
 	}
 	for _, t := range p.Topics {
 		p.planDamage(t)
@@ -187,8 +190,8 @@ func (p *Plan) planTopics(ctx context.Context) error {
 	return nil
 }
 
-// fromError marks a failure of the source.
-func fromError(err error) error {
+// sourceError marks a failure of the source.
+func sourceError(err error) error {
 	if err == nil || errors.Is(err, context.Canceled) {
 		return err
 	}

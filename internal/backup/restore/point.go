@@ -13,15 +13,15 @@ import (
 
 func (p *Plan) choosePoint(ctx context.Context) (err error) {
 	if err := inspect.Reach(ctx, p.options.Source); err != nil {
-		return fromError(err)
+		return sourceError(err)
 	}
 	p.options.Progress("reading the backup")
 	p.archive, err = openArchive(ctx, p.options.Source)
 	if err != nil {
-		return fromError(err)
+		return sourceError(err)
 	}
 	if err := p.findPointsOfCuts(ctx); err != nil {
-		return fromError(err)
+		return sourceError(err)
 	}
 	lastUpToTime := false
 	switch number := p.options.Generation; number {
@@ -34,10 +34,10 @@ func (p *Plan) choosePoint(ctx context.Context) (err error) {
 		p.point, err = p.archive.load(ctx, number)
 	}
 	if err != nil {
-		return fromError(err)
+		return sourceError(err)
 	}
-	if p.archive.damage != nil {
-		p.lose("The restore points after %d cannot be read, so their records are missing and their offsets may be issued again: %v", p.archive.journal.Newest().Number, p.archive.damage)
+	if p.archive.damageErr != nil {
+		p.lose("The restore points after %d cannot be read, so their records are missing and their offsets may be issued again: %v", p.archive.journal.Newest().Number, p.archive.damageErr)
 	}
 	p.Generation = p.point.Number
 	p.Time = p.point.Began
@@ -47,14 +47,15 @@ func (p *Plan) choosePoint(ctx context.Context) (err error) {
 		p.inPlace = p.inPlace || known || slices.Contains(p.point.Cluster.InternalTopics, state.ID(t.ID))
 	}
 	if lastUpToTime {
-		return fromError(p.reachRequestedTime(ctx))
+		return sourceError(p.reachRequestedTime(ctx))
 	}
 	return nil
 }
 
-// findPoint returns the point of an earlier run if there is one to continue, because "the newest" and
-// "two hours ago" have moved since. Otherwise it returns the newest one that has the selected topics.
-// It also reports whether that is the last point up to a requested time.
+// findPoint chooses the point if the user has given no number. If an earlier run is to be continued, it returns
+// the point of that run, because "the newest" and "two hours ago" mean later points by now, and all topics must
+// come from one. Otherwise it returns the newest point, up to any requested time, that has the selected topics.
+// lastUpToTime is set if a time was requested, and the chosen point is the last one up to it.
 func (p *Plan) findPoint(ctx context.Context) (chosen point, lastUpToTime bool, err error) {
 	var base point
 	limit := int64(math.MaxInt64)
@@ -102,8 +103,9 @@ func (p *Plan) lastPointOfAll(ctx context.Context, base point) (point, error) {
 	return chosen, nil
 }
 
-// pointOfEarlierRun finds a point, up to a number, from which a selected topic is partly restored. Unless
-// a time is given, one from which all are restored counts too.
+// pointOfEarlierRun returns the newest point, up to the number limit, from which an earlier run has begun a
+// selected topic and not finished it. Unless a time is given, a point from which all selected topics are finished
+// counts too, so that repeating a finished restore does not turn to a newer point.
 func (p *Plan) pointOfEarlierRun(ctx context.Context, limit int64) (point, bool, error) {
 	numbers := map[int64]bool{}
 	for _, run := range p.earlier {
@@ -169,7 +171,7 @@ func (p *Plan) findIssued(ctx context.Context) error {
 		p.warn("Offsets and schema ids that were issued after the restore point may be issued again, because a later point cannot be read: %v", err)
 		return nil
 	}
-	return fromError(err)
+	return sourceError(err)
 }
 
 func (p *Plan) readLaterPoints(ctx context.Context) error {
@@ -182,13 +184,14 @@ func (p *Plan) readLaterPoints(ctx context.Context) error {
 		id    state.ID
 	}
 	uses := map[int64][]use{}
-	lives := livesOf(newest)
+	incarnations := incarnationsOf(newest)
 	for _, t := range p.Topics {
-		for _, l := range lives[t.Source] {
-			// The restored topic itself is a later life if the backup has gone on.
-			if l.last > p.Generation && (l.id == t.id || l.id != state.ID(p.existing[t.Name].ID)) {
-				uses[l.last] = append(uses[l.last], use{topic: t, id: l.id})
-				t.lastPoint = max(t.lastPoint, l.last)
+		for _, inc := range incarnations[t.Source] {
+			// If the backup has gone on since an earlier run, it has the restored topic as a later incarnation.
+			// The offsets of that one are this restore's own, and do not count.
+			if inc.lastPoint > p.Generation && (inc.id == t.id || inc.id != state.ID(p.existing[t.Name].ID)) {
+				uses[inc.lastPoint] = append(uses[inc.lastPoint], use{topic: t, id: inc.id})
+				t.lastPoint = max(t.lastPoint, inc.lastPoint)
 			}
 		}
 	}

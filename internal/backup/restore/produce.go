@@ -29,13 +29,14 @@ func (p *Plan) loadingOverrides(t *Topic) map[string]string {
 	maps.DeleteFunc(overrides, func(key, _ string) bool {
 		_, known := p.defaults[key]
 		_, asked := p.options.Configs[key]
-		return !known || (asked && key == "max.message.bytes") || t.Kind != state.Copied
+		isOperatorsLimit := asked && key == "max.message.bytes"
+		return !known || isOperatorsLimit || t.Kind != state.Copied
 	})
 	return overrides
 }
 
 func (e *execution) createForProducer(ctx context.Context, t *Topic) error {
-	if t.exists {
+	if t.createdEarlier {
 		return nil
 	}
 	configs := maps.Clone(t.configs)
@@ -43,13 +44,15 @@ func (e *execution) createForProducer(ctx context.Context, t *Topic) error {
 	if err := e.create(ctx, t.request(configs)); err != nil {
 		return err
 	}
-	// Without its receipt, the next run would not recognize the topic.
+	// Without its produceProgress, the next run would take the topic for someone else's and refuse it. So this
+	// is written even if the restore has been canceled.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), e.options.Cluster.Conn.Timeout)
 	defer cancel()
-	return e.writeReceipt(ctx, t, progress.Creating)
+	return e.writeProduceProgress(ctx, t, progress.Creating)
 }
 
-// endLoading writes the receipt last, so that no finished topic keeps the overrides.
+// endLoading replaces the loading overrides by the planned configuration. It marks the topic as finished only
+// afterwards, so that an interruption leaves no finished topic with the overrides.
 func (e *execution) endLoading(ctx context.Context, t *Topic) error {
 	e.options.Progress("configuring %s", t.Name)
 	if keys := slices.Sorted(maps.Keys(e.loadingOverrides(t))); len(keys) > 0 {
@@ -57,7 +60,7 @@ func (e *execution) endLoading(ctx context.Context, t *Topic) error {
 			return err
 		}
 	}
-	return e.writeReceipt(ctx, t, progress.Done)
+	return e.writeProduceProgress(ctx, t, progress.Done)
 }
 
 // loader gives the n-th record of a partition the offset n. So a later run knows which records to skip,
@@ -89,9 +92,9 @@ func (e *execution) produceRecords(ctx context.Context, topics []*Topic) error {
 	for _, id := range filled {
 		from[id] = e.point.Partitions[id].Start
 	}
-	mayLose := func(id state.PartitionID) error { return loaders[id].checkCounted() }
+	checkLoss := func(id state.PartitionID) error { return loaders[id].checkCounted() }
 	err := e.produce(ctx, "lz4", func(s *sender) error {
-		return e.readCopied(s.ctx, topics, from, mayLose, func(id state.PartitionID, batches []byte) error {
+		return e.readCopied(s.ctx, topics, from, checkLoss, func(id state.PartitionID, batches []byte) error {
 			e.reportBytes(len(batches))
 			l := loaders[id]
 			start := from[id]
@@ -156,7 +159,8 @@ func (l *loader) load(s *sender, r *record.Record) error {
 		l.translated[l.positions[0]] = offset
 		l.positions = l.positions[1:]
 	}
-	if l.last != nil && l.last.Offset == int64(offset) && (!bytes.Equal(l.last.Key, r.Key) || !bytes.Equal(l.last.Value, r.Value)) {
+	isLastWritten := l.last != nil && l.last.Offset == int64(offset)
+	if isLastWritten && (!bytes.Equal(l.last.Key, r.Key) || !bytes.Equal(l.last.Value, r.Value)) {
 		return fmt.Errorf("partition %s: %w", l.partition, errOtherWriter)
 	}
 	if offset < l.written {
@@ -165,8 +169,10 @@ func (l *loader) load(s *sender, r *record.Record) error {
 	return s.send(producerRecord(&l.partition, r), offset)
 }
 
-// checkCounted returns an error while the records that an earlier run has written are still being counted.
-// Without some of them, the count would not show where to continue.
+// checkCounted returns an error if the loader is still counting the records that an earlier run has written. The
+// loader finds where to continue by counting the records of the backup up to the target's log end. If it skipped a
+// damaged object that the earlier run had read, the count would be too low, and later records would be taken for
+// written and be left out.
 func (l *loader) checkCounted() error {
 	if l.next < l.written {
 		return fmt.Errorf("an earlier run has written records from there. Put the object back, or delete topic %s and restore again", l.partition.Topic)
@@ -182,7 +188,9 @@ func producerRecord(p *client.TopicPartition, r *record.Record) client.ProducerR
 	return next
 }
 
-// checkEnds refuses a topic that had more records than the point. That of a registry may have reservations.
+// checkEnds fails if a partition had more records at the beginning than the point has, which means that another
+// client has written to it. A schema registry's topic is exempt, because an earlier run may have appended
+// reservations of schema ids.
 func (t *Topic) checkEnds(loaders map[state.PartitionID]*loader) error {
 	for number := range int32(t.Partitions) {
 		if l := loaders[t.partitionID(number)]; l.written > l.next && len(t.schemaIDs) == 0 {

@@ -84,8 +84,9 @@ func (p *Plan) countPromoted(topics []*Topic) {
 	}
 }
 
-// replacesOffsets reports whether a topic's positions replace those in the target. No client can have read
-// a standby's held topic, so they are from an interrupted promotion, which may have had an older point.
+// replacesOffsets reports whether the planned positions in a topic replace those that the target has. That is so
+// for the held topics of a promotion. No client can have read such a topic, so any position in it was set by an
+// interrupted promotion, which may have used an older point.
 func (p *Plan) replacesOffsets(t *Topic) bool { return p.options.Promotion != nil && t.pending() }
 
 // promotedGroups returns the groups whose configurations come with the chosen topics of a promotion.

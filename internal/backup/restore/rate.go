@@ -14,7 +14,7 @@ import (
 const (
 	// marginFactor allows for a rate that has risen since the backup's last round.
 	marginFactor = 10
-	// marginStep is the least estimated margin, which is that of a quiet topic. Others are multiples of it.
+	// marginStep is the least estimated margin, which is that of an idle topic. Others are multiples of it.
 	marginStep = 10_000
 	// maxEstimatedMargin is the largest one. One empty batch covers it.
 	maxEstimatedMargin = 1_000_000_000
@@ -32,9 +32,9 @@ func marginFor(rate float64, unseen time.Duration) kafka.Offset {
 	return kafka.Offset(min(max(steps, 1)*marginStep, maxEstimatedMargin))
 }
 
-// topicLife is a life of the name of a topic that is restored.
-type topicLife struct {
-	life
+// topicIncarnation pairs a topic that is restored with one incarnation of its name.
+type topicIncarnation struct {
+	incarnation
 	topic *Topic
 }
 
@@ -43,14 +43,14 @@ type topicLife struct {
 // the restore point counts. A point that cannot be read leaves the least margin; findIssued warns of it.
 func (p *Plan) estimateMargins(ctx context.Context, topics []*Topic) (map[*Topic]kafka.Offset, error) {
 	newest := point{Point: p.archive.journal.Newest()}
-	lives := livesOf(newest)
+	incarnations := incarnationsOf(newest)
 	margins := map[*Topic]kafka.Offset{}
-	byLastPoint := map[int64][]topicLife{}
+	byLastPoint := map[int64][]topicIncarnation{}
 	for _, t := range topics {
 		margins[t] = marginStep
-		for _, l := range lives[t.Source] {
-			if l.last >= p.Generation {
-				byLastPoint[l.last] = append(byLastPoint[l.last], topicLife{life: l, topic: t})
+		for _, inc := range incarnations[t.Source] {
+			if inc.lastPoint >= p.Generation {
+				byLastPoint[inc.lastPoint] = append(byLastPoint[inc.lastPoint], topicIncarnation{incarnation: inc, topic: t})
 			}
 		}
 	}
@@ -66,8 +66,8 @@ func (p *Plan) estimateMargins(ctx context.Context, topics []*Topic) (map[*Topic
 	return margins, nil
 }
 
-// raiseMargins raises the margins to the estimates for some lives that have one last point.
-func (p *Plan) raiseMargins(ctx context.Context, margins map[*Topic]kafka.Offset, last state.Point, lives []topicLife) error {
+// raiseMargins raises the margins to the estimates for some incarnations that have the same last point.
+func (p *Plan) raiseMargins(ctx context.Context, margins map[*Topic]kafka.Offset, last state.Point, incarnations []topicIncarnation) error {
 	for _, window := range rateWindows() {
 		before, elapsed, err := p.pointBefore(ctx, last, window)
 		if isGone(err) {
@@ -79,13 +79,13 @@ func (p *Plan) raiseMargins(ctx context.Context, margins map[*Topic]kafka.Offset
 		if before.Number == last.Number {
 			return nil
 		}
-		for _, l := range lives {
+		for _, inc := range incarnations {
 			unseen := time.Since(last.Began)
-			if !l.deleted.IsZero() {
-				unseen = l.deleted.Sub(last.Began)
+			if !inc.deleted.IsZero() {
+				unseen = inc.deleted.Sub(last.Began)
 			}
-			rate := float64(largestGrowth(before, last, l.id)) / elapsed.Seconds()
-			margins[l.topic] = max(margins[l.topic], marginFor(rate, unseen))
+			rate := float64(largestGrowth(before, last, inc.id)) / elapsed.Seconds()
+			margins[inc.topic] = max(margins[inc.topic], marginFor(rate, unseen))
 		}
 	}
 	return nil

@@ -19,8 +19,9 @@ import (
 // indexInterval is the number of bytes of a log for each entry of a rebuilt offset index.
 const indexInterval = 128 << 10
 
-// origin identifies the content of a segment's copy.
-func (s *stored) origin() string {
+// contentID identifies the content of a segment's copy, which differs from the source's if its indexes are
+// rebuilt.
+func (s *sourceSegment) contentID() string {
 	if s.rebuilt == nil {
 		return s.name.ID.String()
 	}
@@ -28,7 +29,7 @@ func (s *stored) origin() string {
 }
 
 // refuseRebuild makes a segment with bad indexes unusable.
-func (s *stored) refuseRebuild(reason error) error {
+func (s *sourceSegment) refuseRebuild(reason error) error {
 	s.defect = fmt.Errorf("%w, and it cannot be rebuilt from the log: %w", s.badIndexes, reason)
 	return errDefect
 }
@@ -39,7 +40,7 @@ func (p *partition) rebuildIndexes(ctx context.Context) error {
 	for i, piece := range p.pieces {
 		// Readers tolerate damage in the other indexes.
 		if piece.badIndexes == nil && !piece.decoded && piece.manifest.IndexSize(bucket.TxnIndex) > 0 {
-			if _, err := p.readEnd(ctx, piece.stored); err != nil && !errors.Is(err, errDefect) {
+			if _, err := p.readEnd(ctx, piece.sourceSegment); err != nil && !errors.Is(err, errDefect) {
 				return err
 			}
 		}
@@ -55,7 +56,7 @@ func (p *partition) rebuildIndexes(ctx context.Context) error {
 }
 
 func (p *partition) rebuild(ctx context.Context, i int) error {
-	s := p.pieces[i].stored
+	s := p.pieces[i].sourceSegment
 	segment := s.manifest.Segment
 	open, err := p.openBefore(ctx, i)
 	if errors.Is(err, errOpenAtGap) {
@@ -85,10 +86,12 @@ func (p *partition) openBefore(ctx context.Context, i int) (openTransactions, er
 	start := p.pieces[i].name.Start
 	before := p.pieces[i-1]
 	// The markers that an earlier restore put into a gap have an empty snapshot, whatever is open.
-	filler := before.rebuilt == nil && before.manifest.Segment.Broker == kafka.NoBroker && before.manifest.IndexSize(bucket.TimeIndex) == 0
-	if before.end < start || (before.end == start && before.whole() && !filler) {
+	fillsGap := before.rebuilt == nil && before.manifest.Segment.Broker == kafka.NoBroker && before.manifest.IndexSize(bucket.TimeIndex) == 0
+	followsGap := before.end < start
+	hasSnapshotAtStart := before.end == start && before.whole() && !fillsGap
+	if followsGap || hasSnapshotAtStart {
 		open, err := p.openAfter(ctx, i)
-		if err == nil && before.end < start && len(open) > 0 {
+		if err == nil && followsGap && len(open) > 0 {
 			return nil, errOpenAtGap
 		}
 		return open, err
@@ -98,7 +101,7 @@ func (p *partition) openBefore(ctx context.Context, i int) (openTransactions, er
 		return nil, err
 	}
 	b := newIndexBuilder(before.name.Start, open)
-	return b.open, b.replay(ctx, p.source, before.stored, start)
+	return b.open, b.replay(ctx, p.source, before.sourceSegment, start)
 }
 
 // indexBuilder computes the offset, time and transaction indexes of a log.
@@ -124,7 +127,7 @@ func newIndexBuilder(start kafka.Offset, open openTransactions) *indexBuilder {
 }
 
 // replay adds the batches of a segment that begin before end.
-func (b *indexBuilder) replay(ctx context.Context, source *bucket.Bucket, s *stored, end kafka.Offset) error {
+func (b *indexBuilder) replay(ctx context.Context, source *bucket.Bucket, s *sourceSegment, end kafka.Offset) error {
 	var malformed error
 	err := inspect.ReadBatches(ctx, source, s.manifest, func(h record.Header, batch []byte) {
 		if malformed == nil && h.BaseOffset < end {
@@ -208,7 +211,7 @@ func joinEpochs(log, own []kafka.EpochStart) []kafka.EpochStart {
 
 // deriveEpochs is epochsOf for a segment with bad indexes. Its manifest has its own epochs. The earlier
 // ones are those of any log that has its first epoch, because all such logs agree up to there.
-func (p *partition) deriveEpochs(ctx context.Context, s *stored) ([]kafka.EpochStart, error) {
+func (p *partition) deriveEpochs(ctx context.Context, s *sourceSegment) ([]kafka.EpochStart, error) {
 	own := s.manifest.Segment.Epochs
 	if len(own) == 0 {
 		return nil, s.refuseRebuild(errors.New("the manifest has no leader epoch"))
@@ -217,7 +220,7 @@ func (p *partition) deriveEpochs(ctx context.Context, s *stored) ([]kafka.EpochS
 		return slices.ContainsFunc(epochs, func(e kafka.EpochStart) bool { return e.Epoch == own[0].Epoch })
 	}
 	oldest := true
-	var reaching []*stored
+	var reaching []*sourceSegment
 	for _, other := range slices.Backward(p.segments) {
 		if other.defect != nil || other.name.Start >= s.name.Start {
 			continue

@@ -20,7 +20,7 @@ func TestRebuiltIndexesAgreeWithTheLostOnes(t *testing.T) {
 		stems := []string{s.upload(log, 0, 4), s.upload(log, 4, 8), s.upload(log, 6, 12), s.upload(log, 12, 16)}
 		intact := s.plan(state.Partition{}, "")
 		for i, piece := range intact.pieces {
-			end, err := intact.readEnd(t.Context(), piece.stored)
+			end, err := intact.readEnd(t.Context(), piece.sourceSegment)
 			check(t, err)
 			want = append(want, end)
 			if data, _ := s.store.Object(stems[i] + ".indexes"); lost>>i&1 == 1 && lost >= 16 {
@@ -35,7 +35,7 @@ func TestRebuiltIndexesAgreeWithTheLostOnes(t *testing.T) {
 			if lost >= 16 && piece.rebuilt == nil && piece.manifest.IndexSize(bucket.TxnIndex) == 0 {
 				continue // nothing has needed these indexes
 			}
-			got, err := p.readEnd(t.Context(), piece.stored)
+			got, err := p.readEnd(t.Context(), piece.sourceSegment)
 			check(t, err)
 			if !slices.Equal(got.Aborted, want[i].Aborted) || !slices.Equal(got.Epochs, want[i].Epochs) || !bytes.Equal(encodeSnapshot(got.Open, 0), encodeSnapshot(want[i].Open, 0)) {
 				t.Errorf("loss %b, segment %d: got %v, want %v", lost, i, got, want[i])

@@ -22,7 +22,7 @@ import (
 
 func (p *Plan) planSegments(ctx context.Context, t *Topic) error {
 	// Once the topic exists, its segments are final, and the source may have changed.
-	if !t.exists {
+	if !t.createdEarlier {
 		if err := p.planPartitions(ctx, t); err != nil {
 			return err
 		}
@@ -39,7 +39,7 @@ func (p *Plan) newPartition(t *Topic, number int32) *partition {
 	if t.saved.Kind != state.Tiered {
 		part.saved.End = 0
 	}
-	part.bare = p.bareLogs[kafka.TopicIDPartition{ID: kafka.UUID(t.id), Topic: t.Source, Partition: number}]
+	part.withoutManifest = p.logsWithoutManifest[kafka.TopicIDPartition{ID: kafka.UUID(t.id), Topic: t.Source, Partition: number}]
 	if t.found != nil {
 		part.segments = t.found.partitions[number]
 	}
@@ -50,11 +50,11 @@ func (p *Plan) newPartition(t *Topic, number int32) *partition {
 			part.saved.Issued = max(part.saved.Issued, s.manifest.Segment.Last+1)
 		}
 	}
-	part.segments = followNames(part.segments, p.point.Segments[id], part.saved)
+	part.segments = segmentsOfPoint(part.segments, p.point.Segments[id], part.saved)
 	if !p.options.At.IsZero() {
 		part.stopsAtPoint = true
 		part.choice = cmp.Or(part.choice, BackupHistory)
-		part.segments = slices.DeleteFunc(part.segments, func(s *stored) bool { return s.name.Start >= part.saved.Wanted })
+		part.segments = slices.DeleteFunc(part.segments, func(s *sourceSegment) bool { return s.name.Start >= part.saved.Wanted })
 	}
 	return part
 }
@@ -80,7 +80,7 @@ func (p *Plan) planPartitions(ctx context.Context, t *Topic) error {
 		t.progress.Partitions = append(t.progress.Partitions, part.extent)
 		content = append(content, fmt.Sprint(i, part.extent, t.epoch))
 		for _, piece := range part.pieces {
-			content = append(content, piece.origin())
+			content = append(content, piece.contentID())
 			t.Segments++
 			t.Bytes += int64(piece.manifest.Segment.Size)
 			if piece.manifest.Segment.MaxTimestamp < expiry {
@@ -125,9 +125,9 @@ func (t *Topic) transfers() []transfer {
 	var all []transfer
 	now := time.Now().UnixMilli()
 	for number, part := range t.partitions {
-		adopt := func(s remotelog.Segment, origin string) remotelog.Segment {
+		forTarget := func(s remotelog.Segment, contentID string) remotelog.Segment {
 			s.Partition = kafka.TopicIDPartition{ID: kafka.UUID(t.progress.Target), Topic: t.Name, Partition: int32(number)}
-			sum := sha256.Sum256(fmt.Append(nil, t.progress.Target, number, s.Start, origin))
+			sum := sha256.Sum256(fmt.Append(nil, t.progress.Target, number, s.Start, contentID))
 			s.ID = kafka.UUID(sum[:16])
 			s.Broker = kafka.NoBroker
 			s.EventTimestamp = now
@@ -135,14 +135,14 @@ func (t *Topic) transfers() []transfer {
 			return s
 		}
 		for _, piece := range part.pieces {
-			x := transfer{segment: adopt(piece.manifest.Segment, piece.origin()), source: piece.manifest, rebuilt: piece.rebuilt}
+			x := transfer{segment: forTarget(piece.manifest.Segment, piece.contentID()), source: piece.manifest, rebuilt: piece.rebuilt}
 			if x.rebuilt != nil {
 				x.segment.TxnIndexEmpty = x.rebuilt.Txn == nil
 			}
 			all = append(all, x)
 		}
 		for _, m := range part.markers {
-			all = append(all, transfer{segment: adopt(m.segment, t.progress.Digest), upload: m.upload()})
+			all = append(all, transfer{segment: forTarget(m.segment, t.progress.Digest), upload: m.upload()})
 		}
 	}
 	return all

@@ -42,7 +42,7 @@ func (p *Plan) selectTopics(ctx context.Context) error {
 		return fmt.Errorf("--from: no restore point was found or chosen under that prefix, and remote segments cannot be read: %w", err)
 	}
 	if err != nil {
-		return fromError(err)
+		return sourceError(err)
 	}
 	if len(found) == 0 && p.Generation == 0 {
 		return errors.New("--from: the store has no backup and no segment to restore under that prefix")
@@ -75,34 +75,36 @@ func (p *Plan) refuseUnknown(name string) {
 
 // findSegments reads the manifests of the point's tiered topics. Where remote segments are the only
 // protection, and no time is given, it also looks for topics that have uploaded since the point.
-func (p *Plan) findSegments(ctx context.Context, saved map[string]state.ID) (found map[string][]*storedTopic, err error) {
+func (p *Plan) findSegments(ctx context.Context, saved map[string]state.ID) (found map[string][]*tieredTopic, err error) {
 	wanted := p.options.selects
-	if p.point.Cluster.Chosen || !p.options.At.IsZero() {
+	if p.point.isOfContinuousBackup() || !p.options.At.IsZero() {
 		wanted = func(name string) bool { return p.point.Topics[saved[name]].Kind == state.Tiered }
 		if !slices.ContainsFunc(slices.Collect(maps.Keys(saved)), wanted) {
 			return nil, nil
 		}
 	}
-	found, p.bareLogs, err = readSource(ctx, p.options, wanted)
+	found, p.logsWithoutManifest, err = readSource(ctx, p.options, wanted)
 	return found, err
 }
 
 // selectTopic chooses among the topics that have had one name. The id is zero if the point has none.
 // It returns nil to restore none.
-func (p *Plan) selectTopic(name string, id state.ID, found []*storedTopic) *Topic {
-	slices.SortFunc(found, func(a, b *storedTopic) int { return cmp.Compare(b.lastUpload, a.lastUpload) })
-	var chosen *storedTopic
-	if i := slices.IndexFunc(found, func(t *storedTopic) bool { return t.id == kafka.UUID(id) }); i >= 0 {
+func (p *Plan) selectTopic(name string, id state.ID, found []*tieredTopic) *Topic {
+	slices.SortFunc(found, func(a, b *tieredTopic) int { return cmp.Compare(b.lastUpload, a.lastUpload) })
+	var chosen *tieredTopic
+	if i := slices.IndexFunc(found, func(t *tieredTopic) bool { return t.id == kafka.UUID(id) }); i >= 0 {
 		chosen = found[i]
 	}
 	_, saved := p.point.Topics[id]
+	restoresAllOfCompletePoint := len(p.options.Topics) == 0 && len(p.point.Lacks) == 0
+	hasNewerTopic := len(found) > 0 && found[0] != chosen && p.afterBackup(found[0])
 	switch {
-	case !saved && len(p.options.Topics) == 0 && len(p.point.Lacks) == 0 && !p.afterBackup(found[0]):
+	case !saved && restoresAllOfCompletePoint && !p.afterBackup(found[0]):
 		p.warn("Topic %s is not restored: it was deleted before the backup. --topic restores what remains of it.", name)
 		return nil
 	case !saved:
 		chosen = found[0]
-	case len(found) == 0 || found[0] == chosen || !p.afterBackup(found[0]) || p.options.History == BackupHistory:
+	case !hasNewerTopic || p.options.History == BackupHistory:
 	case p.options.History == NewestHistory:
 		chosen = found[0]
 	case p.options.At.IsZero():
@@ -121,11 +123,11 @@ func (p *Plan) selectTopic(name string, id state.ID, found []*storedTopic) *Topi
 }
 
 // afterBackup reports whether a topic has uploaded since the backup, or may have.
-func (p *Plan) afterBackup(t *storedTopic) bool {
+func (p *Plan) afterBackup(t *tieredTopic) bool {
 	return p.Generation == 0 || t.lastUpload == 0 || t.lastUpload >= p.Time.UnixMilli()
 }
 
-func (p *Plan) newTopic(name string, id state.ID, found *storedTopic) *Topic {
+func (p *Plan) newTopic(name string, id state.ID, found *tieredTopic) *Topic {
 	t := &Topic{Source: name, Name: p.options.nameOf(name), id: id, found: found, configs: map[string]string{}, issued: map[int32]kafka.Offset{}}
 	saved, inPoint := p.point.Topics[id]
 	if !inPoint {

@@ -18,8 +18,8 @@ import (
 // startOffsets are the start offsets of one share group.
 type startOffsets map[client.TopicPartition]int64
 
-// checkShareFeature refuses a target that cannot store the offsets of the share groups. A warning would
-// not do, because no later run returns to a finished topic.
+// checkShareFeature refuses a target that cannot store the offsets of the share groups. With only a warning, the
+// topics would be finished without those offsets, and a run after the feature is enabled would not set them.
 func (p *Plan) checkShareFeature(ctx context.Context, shareGroups map[string]bool) error {
 	if len(shareGroups) == 0 {
 		return nil

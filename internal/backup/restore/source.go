@@ -17,8 +17,8 @@ import (
 // maxPartitions limits the partition numbers in the names of objects.
 const maxPartitions = 1 << 20
 
-// stored is a segment of the source that has a manifest.
-type stored struct {
+// sourceSegment is a segment of the source that has a manifest.
+type sourceSegment struct {
 	name bucket.Name
 	// manifest is nil if it cannot be read.
 	manifest *bucket.Manifest
@@ -32,11 +32,11 @@ type stored struct {
 	rebuilt *remotelog.Indexes
 }
 
-// storedTopic is the segments of one topic id.
-type storedTopic struct {
+// tieredTopic is the segments of one topic id.
+type tieredTopic struct {
 	name       string
 	id         kafka.UUID
-	partitions map[int32][]*stored
+	partitions map[int32][]*sourceSegment
 	// lastUpload is the time of its newest upload.
 	lastUpload kafka.TimestampMs
 }
@@ -44,24 +44,24 @@ type storedTopic struct {
 // listing is the sizes of a segment's objects. An absent object has none.
 type listing map[bucket.Suffix]int64
 
-// bareLogs has the segments that have a log and no manifest.
-type bareLogs map[kafka.TopicIDPartition][]bucket.Name
+// logsWithoutManifest has the segments that have a log and no manifest.
+type logsWithoutManifest map[kafka.TopicIDPartition][]bucket.Name
 
 // readSource returns the topics whose names are wanted, by name. A name has several topics if it
 // was deleted and created again.
-func readSource(ctx context.Context, o Options, wanted func(topic string) bool) (map[string][]*storedTopic, bareLogs, error) {
+func readSource(ctx context.Context, o Options, wanted func(topic string) bool) (map[string][]*tieredTopic, logsWithoutManifest, error) {
 	listed, err := listSource(ctx, o, wanted)
 	if err != nil {
 		return nil, nil, err
 	}
-	bare := bareLogs{}
-	var segments []*stored
+	withoutManifest := logsWithoutManifest{}
+	var segments []*sourceSegment
 	for name, sizes := range listed {
 		// Without a manifest, the upload has not ended or the deletion has begun.
 		if _, ok := sizes[bucket.ManifestSuffix]; ok {
-			segments = append(segments, &stored{name: name})
+			segments = append(segments, &sourceSegment{name: name})
 		} else if _, ok := sizes[bucket.LogSuffix]; ok {
-			bare[name.Partition] = append(bare[name.Partition], name)
+			withoutManifest[name.Partition] = append(withoutManifest[name.Partition], name)
 		}
 	}
 	var done atomic.Int64
@@ -72,16 +72,16 @@ func readSource(ctx context.Context, o Options, wanted func(topic string) bool) 
 	if err != nil {
 		return nil, nil, err
 	}
-	byName := map[string][]*storedTopic{}
+	byName := map[string][]*tieredTopic{}
 	for _, s := range segments {
 		if s.manifest == nil && errors.Is(s.defect, objectstore.ErrNotFound) {
 			continue // deleted since the listing
 		}
 		p := s.name.Partition
-		i := slices.IndexFunc(byName[p.Topic], func(t *storedTopic) bool { return t.id == p.ID })
+		i := slices.IndexFunc(byName[p.Topic], func(t *tieredTopic) bool { return t.id == p.ID })
 		if i < 0 {
 			i = len(byName[p.Topic])
-			byName[p.Topic] = append(byName[p.Topic], &storedTopic{name: p.Topic, id: p.ID, partitions: map[int32][]*stored{}})
+			byName[p.Topic] = append(byName[p.Topic], &tieredTopic{name: p.Topic, id: p.ID, partitions: map[int32][]*sourceSegment{}})
 		}
 		t := byName[p.Topic][i]
 		t.partitions[p.Partition] = append(t.partitions[p.Partition], s)
@@ -89,7 +89,7 @@ func readSource(ctx context.Context, o Options, wanted func(topic string) bool) 
 			t.lastUpload = max(t.lastUpload, s.manifest.Segment.EventTimestamp)
 		}
 	}
-	return byName, bare, nil
+	return byName, withoutManifest, nil
 }
 
 func listSource(ctx context.Context, o Options, wanted func(topic string) bool) (map[bucket.Name]listing, error) {
@@ -120,10 +120,11 @@ func listSource(ctx context.Context, o Options, wanted func(topic string) bool) 
 	return listed, nil
 }
 
-// followNames returns the segments that may belong to a restore point: those that it names, and those
-// that continue them. Leader epochs do not identify a history, because a broker that was set back to
-// a copy of its disk uses them again.
-func followNames(segments []*stored, named []state.ID, saved state.Partition) []*stored {
+// segmentsOfPoint returns the segments that may belong to a restore point: those that it names, and those that
+// continue them. Leader epochs alone cannot decide that. A broker that was set back to an older copy of its disk
+// uses the same epochs again, so the store can have two segments with the same offsets and epochs, and different
+// records.
+func segmentsOfPoint(segments []*sourceSegment, named []state.ID, saved state.Partition) []*sourceSegment {
 	isNamed := make(map[kafka.UUID]bool, len(named))
 	for _, id := range named {
 		isNamed[kafka.UUID(id)] = true
@@ -135,20 +136,21 @@ func followNames(segments []*stored, named []state.ID, saved state.Partition) []
 		}
 	}
 	history := historyOf(saved)
-	return slices.DeleteFunc(slices.Clone(segments), func(s *stored) bool {
+	return slices.DeleteFunc(slices.Clone(segments), func(s *sourceSegment) bool {
 		if len(named) == 0 || isNamed[s.name.ID] || s.manifest == nil {
 			return false
 		}
 		segment := s.manifest.Segment
 		if segment.Last < saved.End {
-			// One of other epochs stays, because it shows that the history has changed since.
+			// The point covers these offsets with other segments, so this one is dropped if it has the point's
+			// epochs. With other epochs it stays, because it shows that the history has changed since the point.
 			return history.SharedEnd(segment) > segment.Last
 		}
 		return segment.EventTimestamp > 0 && segment.EventTimestamp < lastUpload
 	})
 }
 
-func (s *stored) read(ctx context.Context, source *bucket.Bucket, sizes listing) (err error) {
+func (s *sourceSegment) read(ctx context.Context, source *bucket.Bucket, sizes listing) (err error) {
 	s.manifest, err = source.ManifestOf(ctx, s.name)
 	if err == nil && (sizes[bucket.LogSuffix] != s.manifest.ObjectSize(bucket.LogSuffix) || sizes[bucket.IndexesSuffix] != s.manifest.ObjectSize(bucket.IndexesSuffix)) {
 		// The listing may be older than the upload.

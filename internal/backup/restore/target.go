@@ -118,7 +118,7 @@ func (p *Plan) checkSeparate(ctx context.Context) error {
 	if nested && rest != "" && !strings.Contains(rest, "/") {
 		_, found, err := firstObject(ctx, source, rest+inspect.MarkerDir)
 		if err != nil {
-			return fromError(err)
+			return sourceError(err)
 		}
 		if found {
 			return errors.New("the target's objects would look like topics of the source; give the new cluster an rsm.config.key.prefix that ends in a slash")
@@ -127,16 +127,17 @@ func (p *Plan) checkSeparate(ctx context.Context) error {
 	// Markers are skipped, because brokers rewrite them and two clusters may have one cluster id.
 	for entry, err := range source.List(ctx, "") {
 		if err != nil {
-			return fromError(err)
+			return sourceError(err)
 		}
 		if _, _, segment := bucket.ParseName(entry.Key); !segment && !strings.HasPrefix(entry.Key, generation.Dir) {
 			continue
 		}
-		twin, found, err := firstObject(ctx, target, entry.Key)
+		inTarget, found, err := firstObject(ctx, target, entry.Key)
 		if err != nil {
 			return fmt.Errorf("--storage-config: %w", err)
 		}
-		if found && twin.Key == entry.Key && twin.Size == entry.Size && twin.Modified.Equal(entry.Modified) {
+		isSameObject := inTarget.Key == entry.Key && inTarget.Size == entry.Size && inTarget.Modified.Equal(entry.Modified)
+		if found && isSameObject {
 			return errSameStore
 		}
 		break

@@ -62,8 +62,9 @@ type Topic struct {
 	// inherited names the configs that came from the old brokers.
 	inherited []string
 	epoch     kafka.LeaderEpoch
-	// exists is set if an earlier run has created the topic.
-	exists bool
+	// createdEarlier is set if the target has the topic from an earlier run of this restore, finished or not. It
+	// is not set for any other topic that has the name.
+	createdEarlier bool
 	// issued has the highest known end of each partition. lastPoint is the newest later point that
 	// has a topic of this name, or zero.
 	issued    map[int32]kafka.Offset
@@ -76,7 +77,8 @@ type Topic struct {
 	// shareOffsets has the start offsets of each share group.
 	shareOffsets map[string]startOffsets
 
-	// damage is what the topic is expected to lack, and skipped what this run and earlier ones have left out.
+	// damage is the offsets that the plan expects to lose to damaged objects. skipped is those that this run and
+	// earlier ones have really left out. After the records are read, updateLosses makes damage equal to skipped.
 	damage, skipped damage
 
 	// These are read from the records of the schema registry and of Connect.
@@ -85,7 +87,7 @@ type Topic struct {
 
 	// These are for tiered topics. previous is what an earlier run stored, and progress the state of
 	// this run, whose Target is zero until an id is chosen.
-	found              *storedTopic
+	found              *tieredTopic
 	partitions         []*partition
 	previous, progress progress.Topic
 
@@ -97,7 +99,8 @@ func (t *Topic) partitionID(number int32) state.PartitionID {
 	return state.PartitionID{Topic: t.id, Partition: number}
 }
 
-// pending reports whether the topic can be restored, and is not yet.
+// pending reports whether the topic can be restored, and no earlier run has finished it. The result does not change
+// during the execution.
 func (t *Topic) pending() bool { return len(t.extents) > 0 && t.Phase != progress.Done }
 
 // planTopic changes only t, so that topics can be planned in parallel.
@@ -107,10 +110,14 @@ func (p *Plan) planTopic(ctx context.Context, t *Topic) error {
 		return nil
 	}
 	t.Replicas = cmp.Or(p.options.Replicas, t.saved.Replicas)
-	t.previous = p.stored[t.Name]
+	t.previous = p.segmentProgress[t.Name]
 	t.progress = progress.Topic{Phase: progress.Copying, Source: t.id, Generation: p.Generation}
-	if existing, exists := p.existing[t.Name]; exists && !p.adopt(ctx, t, existing) && t.Kind == state.Tiered {
-		return nil
+	if existing, exists := p.existing[t.Name]; exists {
+		// A refused topic has a problem. Unless it is tiered, the plan still shows what it would get.
+		accepted := p.acceptEarlierRun(ctx, t, existing)
+		if !accepted && t.Kind == state.Tiered {
+			return nil
+		}
 	}
 	p.configure(t)
 	if t.Kind != state.Tiered {
@@ -119,6 +126,7 @@ func (p *Plan) planTopic(ctx context.Context, t *Topic) error {
 		return err
 	}
 	if t.Phase == progress.Done {
+		// The warnings so far are about creating the topic, which is done. countLosses still reports what it lacks.
 		t.findings = findings{}
 	} else {
 		p.planOffsets(t)
@@ -133,28 +141,31 @@ func (p *Plan) planTopic(ctx context.Context, t *Topic) error {
 	return p.checkCreation(ctx, t)
 }
 
-// adopt reports whether a topic that has the name is one that an earlier run of this restore has created
-// (invariant 7). If not, it adds a problem.
-func (p *Plan) adopt(ctx context.Context, t *Topic, existing inspect.Topic) bool {
+// acceptEarlierRun reports whether a topic that has the name is one that an earlier run of this restore has created
+// (invariant 7). If so, it records in t how far that run came. If not, it adds a problem.
+func (p *Plan) acceptEarlierRun(ctx context.Context, t *Topic, existing inspect.Topic) bool {
 	run, restored := p.earlier[t.Name]
 	if !restored || run.Topic != fingerprint(t.id) {
 		p.refuseName(ctx, t, existing)
 		return false
 	}
-	// The segments of an existing topic do not depend on the point.
+	// The earlier run must have used the same point, with two exceptions if no time is requested. The segments of
+	// an existing tiered topic do not depend on the point. And a finished topic is accepted unless the user has
+	// named a point.
 	anyPoint := run.method == bySegments || (run.finished && p.options.Generation == 0)
+	pointMustMatch := !anyPoint || !p.options.At.IsZero()
 	switch {
 	case !run.finished && run.method != t.method:
 		t.problem("Topic %s was partly restored by another release, or with other options. Delete it, and restore again.", t.Name)
 		return false
-	case run.timeCut != p.cuts[t.id] && (!anyPoint || !p.options.At.IsZero()):
+	case run.timeCut != p.cuts[t.id] && pointMustMatch:
 		p.refuseOtherCut(t, run)
 		return false
-	case run.Point != p.Generation && (!anyPoint || !p.options.At.IsZero()):
+	case run.Point != p.Generation && pointMustMatch:
 		t.problem("Topic %s exists in the target, and is from restore point %d, not %d. Use --generation %[2]d, or delete the topic, or use --topic with --as.", t.Name, run.Point, p.Generation)
 		return false
 	}
-	t.exists = true
+	t.createdEarlier = true
 	t.Replicas = existing.Replicas
 	t.Phase = progress.Creating
 	if run.finished {
@@ -166,8 +177,9 @@ func (p *Plan) adopt(ctx context.Context, t *Topic, existing inspect.Topic) bool
 	return true
 }
 
-// emptinessTimeout ends the look at a topic that has no leader. Only a message depends on it.
-const emptinessTimeout = 5 * time.Second
+// diagnosticTimeout limits the requests that only add to the plan's messages, so that a topic without a leader
+// does not block the plan.
+const diagnosticTimeout = 5 * time.Second
 
 func (p *Plan) refuseName(ctx context.Context, t *Topic, existing inspect.Topic) {
 	if p.options.Promotion != nil {
@@ -178,7 +190,7 @@ func (p *Plan) refuseName(ctx context.Context, t *Topic, existing inspect.Topic)
 		t.problem("Topic %s exists in the target, and a restore never overwrites records. Restore it beside the original with --topic and --as, or delete it first, or use --exclude.", t.Name)
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, emptinessTimeout)
+	ctx, cancel := context.WithTimeout(ctx, diagnosticTimeout)
 	defer cancel()
 	configs, err := p.options.Cluster.Configs(ctx, client.TopicConfigs, []string{t.Name})
 	if _, followed := configs[t.Name].FollowedTopic(); err == nil && followed {
@@ -197,7 +209,8 @@ func (p *Plan) configure(t *Topic) {
 	// These name the brokers of the old cluster.
 	delete(t.configs, "leader.replication.throttled.replicas")
 	delete(t.configs, "follower.replication.throttled.replicas")
-	if t.Kind != state.Tiered && inspect.IsTrue(t.configs[remoteStorageKey]) && p.brokers.Described && !p.brokers.Tiering {
+	targetLacksTiering := p.brokers.Described && !p.brokers.Tiering
+	if t.Kind != state.Tiered && inspect.IsTrue(t.configs[remoteStorageKey]) && targetLacksTiering {
 		delete(t.configs, remoteStorageKey)
 		t.warn("Topic %s was tiered. The target has no tiered storage, so its disks get all the records.", t.Name)
 	}
@@ -262,8 +275,10 @@ func (t *Topic) warnOfExpiry(subject string) {
 // maxRegistrationAge is well below the day for which brokers spare the segments of a restore.
 const maxRegistrationAge = 12 * time.Hour
 
-// resume keeps the id of an earlier run if no topic can have had it, and if the metadata topic has
-// nothing for it that this plan would contradict (invariant 6).
+// resume lets a tiered topic that does not exist yet keep the id that an earlier run chose, and so the segments
+// that were copied under that id. No id may be used for two topics (invariant 6), so the earlier run must not have
+// tried to create the topic. If it had begun to register the segments in the metadata topic, this plan must also
+// have the same segments, and the registration must be recent enough that the brokers have not deleted them.
 func (t *Topic) resume() {
 	before := t.previous
 	registered := before.Phase == progress.Registering && before.Digest == t.progress.Digest && time.Since(before.Registered) < maxRegistrationAge

@@ -13,12 +13,14 @@ import (
 // exactSearch is how many earlier points are searched for one whose transactions are exact.
 const exactSearch = 12
 
-// describeUndecided reports the transactions that the point may have in part (invariant 9).
+// describeUndecided reports the transactions that the point may have in part, because they committed while it was
+// taken and the backup could not match their parts (invariant 9). A point without such transactions in the plan's
+// topics is called exact.
 //
-// The plan does not go back to an exact point by itself. That would drop acknowledged records of
-// all topics, which the backup has, to avoid duplicates in a few.
+// The plan suggests an earlier exact point, but does not go back to it by itself. That would drop acknowledged
+// records of all topics, which the backup has, to avoid duplicates in a few.
 func (p *Plan) describeUndecided(ctx context.Context) error {
-	if p.Generation == 0 || p.point.index != nil {
+	if p.Generation == 0 || p.point.isGeneration() {
 		return nil
 	}
 	topics := p.undecidedTopics(p.point)
@@ -34,7 +36,7 @@ func (p *Plan) describeUndecided(ctx context.Context) error {
 	}
 	remedy, err := p.suggestExactPoint(ctx)
 	if err != nil {
-		return fromError(err)
+		return sourceError(err)
 	}
 	p.lose("Transactions committed in these topics while restore point %d was taken, and the backup could not match their parts: %s. The last ones may be restored in part, and %s may repeat output.%s",
 		p.Generation, strings.Join(topics, ", "), affected, remedy)

@@ -7,10 +7,11 @@ import (
 	"barnabas/internal/backup/state"
 )
 
-// describeUnseenTime reports the time for which the backup was down before the topics were lost. A user who
-// names no point expects all but their last seconds (invariant 9).
+// describeUnseenTime reports the time for which the backup was down before the topics were deleted or their
+// cluster was lost. A user who names no point expects to get everything except the last seconds, so a longer time
+// must be reported (invariant 9).
 func (p *Plan) describeUnseenTime(ctx context.Context) error {
-	if p.options.Generation != 0 || p.Generation == 0 || p.point.index != nil {
+	if p.options.Generation != 0 || p.Generation == 0 || p.point.isGeneration() {
 		return nil
 	}
 	newest := p.archive.journal.Newest()
@@ -19,7 +20,7 @@ func (p *Plan) describeUnseenTime(ctx context.Context) error {
 		requested := p.options.At.IsZero() || p.options.At.After(deletion.Noticed)
 		if deleted && requested && deletion.LastPoint == p.Generation {
 			if err := p.describeDeletionTime(ctx, t, deletion.Noticed); err != nil {
-				return fromError(err)
+				return sourceError(err)
 			}
 		}
 	}
@@ -46,15 +47,17 @@ func (p *Plan) describeDeletionTime(ctx context.Context, t *Topic, noticed time.
 	}
 	report := p.note
 	// The rounds of 0.4 left no trace if they found no change.
-	if recordsIdleRounds := p.point.Cluster.IntervalMs > 0; recordsIdleRounds && noticed.Sub(seen) > windowOf(p.point) {
+	if recordsIdleRounds := p.point.Cluster.IntervalMs > 0; recordsIdleRounds && noticed.Sub(seen) > allowedLagOf(p.point) {
 		report = p.lose
 	}
 	report("Topic %s was deleted between %s and %s. What was written to it in that time is not in the backup.", t.Source, formatTime(seen), formatTime(noticed))
 	return nil
 }
 
-// describeStoppedBackup reports that the newest point is older than a running backup would leave it. If the
-// cluster is lost, the backup has probably stopped with it. If the target is that cluster, it has not.
+// describeStoppedBackup reports that the newest point is older than a running backup would leave it. If the target
+// is another cluster, the backup has probably stopped together with the lost one, and a warning is enough. If the
+// target is the cluster of the backup, it has gone on without the backup, so topics that have since been deleted
+// or have grown are a loss.
 func (p *Plan) describeStoppedBackup(ctx context.Context) {
 	var gone []string
 	for _, t := range p.Topics {

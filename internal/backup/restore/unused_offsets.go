@@ -68,7 +68,7 @@ func (e *execution) storeUnusedOffsets(ctx context.Context, t *Topic) error {
 
 // targetID returns the id of a topic that this run or an earlier one has created.
 func (e *execution) targetID(t *Topic) kafka.UUID {
-	if t.exists {
+	if t.createdEarlier {
 		return e.existing[t.Name].ID
 	}
 	return kafka.UUID(t.progress.Target)

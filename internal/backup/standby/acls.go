@@ -120,7 +120,7 @@ func aclRecords(kind string, acls []client.ACL, value any) []change {
 func (r *round) createACLs(ctx context.Context, all []client.ACL) error {
 	for acls := range slices.Chunk(all, changesPerRequest) {
 		if err := r.save(ctx, aclRecords(kindACL, acls, true)...); err != nil {
-			return notRefusal(err)
+			return hideRefusal(err)
 		}
 		if err := r.cluster.Admin.CreateACLs(ctx, acls...); err != nil {
 			return fmt.Errorf("create ACLs: %w", err)
@@ -143,14 +143,16 @@ func (r *round) deleteACLs(ctx context.Context, all []client.ACL) error {
 			return fmt.Errorf("delete ACLs: %w", err)
 		}
 		if err := r.save(ctx, aclRecords(kindACL, acls, nil)...); err != nil {
-			return notRefusal(err)
+			return hideRefusal(err)
 		}
 	}
 	return nil
 }
 
-// notRefusal hides the code of a refusal, so that it ends the session. The saved state in memory is wrong after it.
-func notRefusal(err error) error {
+// hideRefusal removes the Kafka error code from a refused write of the saved state. followAccess goes on after a
+// refusal, but this one must end the session, because the state in memory already has the change that the standby
+// has refused.
+func hideRefusal(err error) error {
 	if isRefusal(err) {
 		return errors.New(err.Error())
 	}

@@ -43,8 +43,8 @@ func (r *round) removeDeletedTopics(ctx context.Context) error {
 		// The point's time counts, and not the clock: nothing expires while the backup is down.
 		hasExpired := !r.isPromotion && (!inBackup || r.point.Began.After(kept.Until))
 		neverHadRecords := len(r.savedTopicOf(t).Extents) == 0
-		givesWay := nameInUse && (r.isPromotion || neverHadRecords)
-		if !hasExpired && !givesWay {
+		mustFreeName := nameInUse && (r.isPromotion || neverHadRecords)
+		if !hasExpired && !mustFreeName {
 			r.deleted = append(r.deleted, kept)
 			continue
 		}

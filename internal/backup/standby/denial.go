@@ -49,8 +49,10 @@ func (e *execution) wantedDenials() (denials []client.ACL) {
 	return denials
 }
 
-// denyWrites saves the denials before it creates them (invariant 7). One that the source had of its own is
-// left out, so that it is neither removed there nor missing on the standby.
+// denyWrites creates the denials at the source. It saves them first, because the backup copies them like any ACL,
+// and a follower must know to leave them out (invariant 7). An equal ACL that the source already had is not
+// treated as a denial, so that it is not removed there if the promotion is given up, and still reaches the
+// standby.
 func (e *execution) denyWrites(ctx context.Context) error {
 	e.Progress("denying writes at the source")
 	e.denied = slices.DeleteFunc(e.wantedDenials(), func(acl client.ACL) bool {

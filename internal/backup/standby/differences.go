@@ -24,7 +24,7 @@ func (r *reasons) add(format string, names []string) {
 // differences returns all that keeps a point from being promoted in a planned move.
 func (s *sourceState) differences(of part, point state.Point, denials map[state.ACL]bool) []string {
 	all := reasons(s.dataDifferences(of, point))
-	all.add("the members of these groups to stop and leave: %s (--remove-members saves the session timeout of stopped ones)", s.busyGroups(of))
+	all.add("the members of these groups to stop and leave: %s (--remove-members saves the session timeout of stopped ones)", s.groupsWithMembers(of))
 	var open []string
 	for producer, topic := range openTransactions(of, point) {
 		name := s.transactionalIDs[producer]
@@ -102,13 +102,14 @@ func (s *sourceState) positionsIn(of part) map[position]int64 {
 	return positions
 }
 
-// movedGroups returns the groups whose positions differ from the point's. One that only the point has counts too,
-// because a user who may not describe a group would otherwise take it for empty.
+// movedGroups returns the groups whose positions at the source differ from the point's. A position that only the
+// point has counts as a difference too. The source hides a group from a user who may not describe it, and the
+// promotion would otherwise go ahead without having compared that group.
 func (s *sourceState) movedGroups(of part, point state.Point) (groups []string) {
 	unmatched := s.positionsIn(of)
 	for key, saved := range point.Positions {
 		p := position{group: key.Group, TopicPartition: client.TopicPartition{Topic: point.Topics[key.Topic].Name, Partition: key.Partition}}
-		if !of.selects(p.Topic) || !isMovable(p.Topic) || saved.Offset < 0 {
+		if !of.selects(p.Topic) || !isClientTopic(p.Topic) || saved.Offset < 0 {
 			continue
 		}
 		if offset, found := unmatched[p]; !found || kafka.Offset(offset) != saved.Offset {
@@ -124,9 +125,9 @@ func (s *sourceState) movedGroups(of part, point state.Point) (groups []string) 
 	return groups
 }
 
-// busyGroups returns the groups with members that read the part. For the whole cluster, that includes those
+// groupsWithMembers returns the groups with members that read the part. For the whole cluster, that includes those
 // without any position, such as the workers of Connect.
-func (s *sourceState) busyGroups(of part) (groups []string) {
+func (s *sourceState) groupsWithMembers(of part) (groups []string) {
 	readsPart := map[string]bool{}
 	for p := range s.positions {
 		readsPart[p.group] = readsPart[p.group] || of.selects(p.Topic)
@@ -134,7 +135,8 @@ func (s *sourceState) busyGroups(of part) (groups []string) {
 	for _, g := range s.groups {
 		reads, hasPositions := readsPart[g.GroupID]
 		hasMembers := g.State != "Empty" && g.State != "Dead"
-		if hasMembers && g.GroupID != Group && (reads || (!hasPositions && len(of.Topics) == 0)) {
+		belongsToPart := reads || (!hasPositions && len(of.Topics) == 0)
+		if hasMembers && g.GroupID != Group && belongsToPart {
 			groups = append(groups, g.GroupID)
 		}
 	}

@@ -1,19 +1,32 @@
 // Package standby keeps a second cluster at the newest restore point of a backup, and promotes it.
 // docs/design/standby.md explains both, and docs/formats/standby.md has the saved state.
 //
-// Terms:
+// # Terms
 //
-//	source     the cluster that the backup copies
-//	standby    the cluster that this package writes to
-//	follower   the process that applies restore points to the standby; it is no replica of a partition
-//	followed   a topic of the standby that is held for imports, and names the source's topic in its configuration
-//	promotion  a restore that finishes followed topics, and releases them to clients
-//	writer     the one follower or promotion that may change the standby at a time
+//   - The source is the cluster that the backup copies, and the standby the cluster that this package writes to.
+//   - A point is a restore point of the backup.
+//   - The follower is the process that applies points to the standby. It is no replica of a partition.
+//   - A held topic is closed to clients while it gets imports, and releasing it opens it. A followed topic is a
+//     held topic of the standby that names the source's topic in its configuration.
+//   - A promotion is a restore that finishes followed topics, and releases them. It is planned if the source is
+//     still running, and is compared with the point. A part is the topics that it promotes from one point.
+//   - A denial is an ACL with which a planned promotion denies writes at the source.
+//   - The writer is the one follower or promotion that may change the standby at a time.
+//   - The saved state is what the writer keeps in a topic of the standby. A session is what it knows about the
+//     standby in memory, and a round applies one point within a session.
+//   - A copy is one reading of a partition's log by the backup, and extents say which copy has which offsets. The
+//     backup renews the copy of a compacted log by reading the log again.
+//   - A history is one sequence of records that a partition has had. To reload a partition is to empty it, and to
+//     import it again from its start.
+//   - A position is a committed offset, or a start offset of a share group. A share group has drained a partition
+//     if it has finished all its records.
+//
+// # Ownership
 //
 // A Follower and a Promotion each belong to one goroutine, except for Follower.Status. What the writer
 // knows about the standby is in a session, which it drops after an error, as a crash would.
 //
-// Invariants:
+// # Invariants
 //
 //  1. A followed partition has no record at or after the first one of a transaction that its point has not finished.
 //  2. Its records are of one history of the source's log, and it misses no tombstone. Otherwise it is emptied
@@ -25,7 +38,7 @@
 //  7. An ACL with which a promotion denies writes at the source does not reach the standby.
 //  8. A standby follows one backup, and a follower never goes back to an older point.
 //
-// Files:
+// # Files
 //
 //	api.go          the options and the status of a follower
 //	follower.go     looks for new points, and applies them

@@ -112,7 +112,8 @@ func (f *Follower) asWriter(ctx context.Context, work func(context.Context, *ses
 	role.work = func(ctx context.Context, stillWriter func() error) error {
 		for {
 			err := f.inSession(ctx, stillWriter, work)
-			if err == nil || errors.Is(err, errPromoted) || errors.Is(err, errNotWriter) || !again(ctx, err) {
+			mustStopWriting := errors.Is(err, errPromoted) || errors.Is(err, errNotWriter)
+			if err == nil || mustStopWriting || !again(ctx, err) {
 				return err
 			}
 		}

@@ -30,8 +30,8 @@ type partition struct {
 	next kafka.Offset
 	// extents are the saved ones. They may be older than the point's.
 	extents []state.Extent
-	// waits is set while the partition is not loaded again yet, although its history has changed.
-	waits bool
+	// awaitsReload is set while the partition is not loaded again yet, although its history has changed.
+	awaitsReload bool
 }
 
 // partitions yields the partitions of the current topics that the point has.
@@ -101,13 +101,13 @@ func (r *round) checkHistories(ctx context.Context) error {
 	var changed []*partition
 	for p := range r.partitions {
 		saved := r.pointPartition(p)
-		p.waits = false
+		p.awaitsReload = false
 		switch {
 		case !p.hasRecordsOf(saved):
 			p.extents = saved.Extents
 		case p.continuesIn(saved):
 		case saved.Missing() > 0 && !r.isPromotion:
-			p.waits = true
+			p.awaitsReload = true
 			r.fail("Partition %s waits to be loaded again, until the backup has copied its changed log to the end.", p.name)
 		default:
 			changed = append(changed, p)
@@ -159,18 +159,19 @@ func (r *round) saveExtents(ctx context.Context) error {
 	return r.save(ctx, changes...)
 }
 
-// readsRetiredCopy reports whether the partition's next offsets come from a copy that the point has replaced.
-func (p *partition) readsRetiredCopy(saved state.Partition) bool {
+// readsReplacedCopy reports whether the partition's next offsets come from a copy that the point has replaced.
+func (p *partition) readsReplacedCopy(saved state.Partition) bool {
 	return len(saved.Extents) > 0 && p.next < saved.Extents[len(saved.Extents)-1].From && !slices.Equal(p.extents, saved.Extents)
 }
 
 // adoptRenewedCopies saves the point's extents for the partitions that have passed all renewed offsets.
 //
-// A log can end below next, after markers and aborted records. The next session reads those offsets again.
-// With the earlier extents it would find them expired one day, and load the whole partition again.
+// Such a partition can still need those offsets. If it ends with markers or aborted records, its log end is below
+// next, and the next session reads from the log end again. With the earlier extents, that read would fail once the
+// old copy has expired, and the whole partition would be loaded again.
 func (r *round) adoptRenewedCopies(ctx context.Context) error {
 	for p := range r.partitions {
-		if saved := r.pointPartition(p); !p.waits && !p.readsRetiredCopy(saved) {
+		if saved := r.pointPartition(p); !p.awaitsReload && !p.readsReplacedCopy(saved) {
 			p.extents = saved.Extents
 		}
 	}

@@ -20,8 +20,8 @@ const (
 
 // removeMembers removes the members of the groups that a planned promotion waits for.
 //
-// Kafka Streams and static members do not leave their group when they are closed, so it looks busy for their
-// session timeout, which is 45 seconds by default. No request tells such a member from an idle one. But a
+// Kafka Streams and static members do not leave their group when they are closed, so the group lists them until
+// their session timeout, which is 45 seconds by default. No request tells such a member from an idle one. But a
 // running member joins again, and the promotion then goes on waiting for it.
 func (p *promotion) removeMembers(ctx context.Context, groups []string) error {
 	p.Progress("removing the members of %s at the source", listNames(groups))

@@ -38,7 +38,7 @@ func (p *promotion) changesSince(ctx context.Context, promoted part) (topics, gr
 	if err != nil {
 		return nil, nil, err
 	}
-	source, err := p.readSourcePatiently(ctx, promoted, point)
+	source, err := p.readSourceWithRetries(ctx, promoted, point)
 	if err != nil {
 		return nil, nil, err
 	}

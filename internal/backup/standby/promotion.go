@@ -25,7 +25,7 @@ type PromotionOptions struct {
 	Selection
 	// Source makes the promotion a planned one. It is nil after a disaster.
 	Source *inspect.Cluster
-	// DenyWrites creates ACLs in the Source, and RemoveMembers empties its groups once it stands still.
+	// DenyWrites creates ACLs in the Source, and RemoveMembers empties its groups once it is idle.
 	// Timeout limits each wait for it.
 	DenyWrites    bool
 	RemoveMembers bool
@@ -190,7 +190,8 @@ func newPromotion(ctx context.Context, o PromotionOptions, saved *savedState) (p
 		return nil, fmt.Errorf("the promotion of %s was interrupted; run that one again first", unfinished.describe())
 	}
 	for number, earlier := range saved.promotions {
-		// All deleted topics are other ones each time.
+		// A request for all deleted topics means other topics each time. Once such a promotion has finished, the
+		// same request begins a new one.
 		isRepeatable := earlier.Finished.IsZero() || !earlier.Deleted || len(earlier.Topics) > 0
 		if earlier.equal(o.Selection) && isRepeatable {
 			p.record = earlier
@@ -199,7 +200,8 @@ func newPromotion(ctx context.Context, o PromotionOptions, saved *savedState) (p
 		}
 	}
 	hasOtherMargin := o.OffsetMargin != nil && *o.OffsetMargin != ptr.Value(p.record.OffsetMargin)
-	if p.continues && hasOtherMargin && (p.isFinished() || !p.record.Planned) {
+	marginIsFixed := p.continues && (p.isFinished() || !p.record.Planned)
+	if hasOtherMargin && marginIsFixed {
 		return nil, errors.New("this promotion has begun with another offset margin, or with none, and an open topic cannot get one. " +
 			"Omit --offset-margin, and set the offsets that readers store outside Kafka back to the ends of the promoted topics")
 	}
@@ -217,8 +219,9 @@ func newPromotion(ctx context.Context, o PromotionOptions, saved *savedState) (p
 	for _, t := range deletedAtSource(p.topics, p.newest) {
 		p.keptDeleted[t.source] = true
 	}
-	// A planned promotion appends nothing that a later point could contradict. Until it has released a topic,
-	// it can therefore start over, and does not lose what the source has accepted since its interruption.
+	// A planned promotion adds no margin, and appends nothing that a later point could contradict. If it was
+	// interrupted before it released a topic, it therefore starts over with the newest point. Continuing with its
+	// old point would lose what the source has accepted since the interruption.
 	if p.continues && p.record.Planned && !p.hasReleasedAny() {
 		p.continues = false
 	}

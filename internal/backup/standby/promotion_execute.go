@@ -30,7 +30,7 @@ var errProblems = errors.New("the plan has problems")
 
 // Promote runs a promotion, or continues one with the same Selection. The report is nil if there was no plan yet.
 func Promote(ctx context.Context, o PromotionOptions) (report *Report, err error) {
-	p, err := lookAtStandby(ctx, o)
+	p, err := readPromotion(ctx, o)
 	if err != nil {
 		return nil, err
 	}
@@ -39,7 +39,7 @@ func Promote(ctx context.Context, o PromotionOptions) (report *Report, err error
 	}
 	// The follower keeps working during this wait, because the promotion is not the writer yet.
 	if o.Source != nil && !p.continues {
-		if err := p.awaitSource(ctx, stillTime); err != nil {
+		if err := p.awaitSource(ctx, sourceIdleTime); err != nil {
 			return nil, fmt.Errorf("%w: %w", errNothingPromoted, err)
 		}
 	}
@@ -116,7 +116,8 @@ func (e *execution) begin(ctx context.Context) (*Report, error) {
 }
 
 func (e *execution) prepare(ctx context.Context) (*Report, error) {
-	// The standby's deleted topics are described before one of them gives way to a new topic.
+	// The deleted topics are checked before catchUp, which removes any of them whose name the source has used
+	// again. The standby may have the only copy of such a topic.
 	replaced := e.newReport()
 	e.describeDeleted(replaced)
 	if len(replaced.Problems) > 0 {
@@ -149,7 +150,7 @@ func (e *execution) catchUp(ctx context.Context) error {
 			return err
 		}
 		// A write that was authorized before a broker got the ACL may still arrive.
-		if err := e.awaitSource(ctx, stillTime); err != nil {
+		if err := e.awaitSource(ctx, sourceIdleTime); err != nil {
 			return err
 		}
 	}
@@ -160,7 +161,7 @@ func (e *execution) catchUp(ctx context.Context) error {
 		if len(e.compare(ctx, e.record.Parts[0], e.newest)) == 0 {
 			return nil
 		}
-		if err := e.awaitSource(ctx, stillTime); err != nil {
+		if err := e.awaitSource(ctx, sourceIdleTime); err != nil {
 			return err
 		}
 	}
@@ -170,7 +171,8 @@ func (e *execution) catchUp(ctx context.Context) error {
 func (e *execution) applyParts(ctx context.Context) error {
 	for attempt := 1; ; attempt++ {
 		err := e.applyPartsOnce(ctx)
-		if err == nil || attempt == applyAttempts || errors.Is(err, errNotWriter) || !retry.Sleep(ctx, applyPause) {
+		mayRetry := attempt < applyAttempts && !errors.Is(err, errNotWriter)
+		if err == nil || !mayRetry || !retry.Sleep(ctx, applyPause) {
 			return err
 		}
 		renewed, err := openSession(ctx, e.Cluster, e.session.log, e.session.stillWriter)
@@ -254,7 +256,7 @@ func (e *execution) confirmSource(ctx context.Context, report *Report) {
 	point, err := e.pointOf(ctx, promoted)
 	var source *sourceState
 	if err == nil {
-		source, err = e.readSourcePatiently(ctx, promoted, point)
+		source, err = e.readSourceWithRetries(ctx, promoted, point)
 	}
 	if err != nil {
 		report.lose("The source could not be compared again, so what it has accepted since restore point %d may be missing: %v", promoted.Point, err)

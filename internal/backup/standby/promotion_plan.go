@@ -28,7 +28,7 @@ const (
 
 // PlanPromotion reads the standby, the backup and the source, and changes nothing.
 func PlanPromotion(ctx context.Context, o PromotionOptions) (*Report, error) {
-	p, err := lookAtStandby(ctx, o)
+	p, err := readPromotion(ctx, o)
 	if err != nil {
 		return nil, err
 	}
@@ -55,7 +55,7 @@ func PlanPromotion(ctx context.Context, o PromotionOptions) (*Report, error) {
 	return report, nil
 }
 
-func lookAtStandby(ctx context.Context, o PromotionOptions) (*promotion, error) {
+func readPromotion(ctx context.Context, o PromotionOptions) (*promotion, error) {
 	saved, err := readSavedState(ctx, o.Cluster)
 	if errors.Is(err, errNoState) {
 		return nil, fmt.Errorf("%w; --bootstrap-server must name the cluster that barnabas standby writes to, and barnabas cluster restore fills any other", err)
@@ -171,7 +171,11 @@ func (p *promotion) restoreOptions(of part, point state.Point) restore.Options {
 	topics := map[string]state.ID{}
 	for id, saved := range point.Topics {
 		t := p.topics[saved.Name]
-		if t != nil && of.selects(saved.Name) && (t.followed || (p.continues && p.isReleased(saved.Name))) {
+		if t == nil || !of.selects(saved.Name) {
+			continue
+		}
+		releasedByEarlierRun := p.continues && p.isReleased(saved.Name)
+		if t.followed || releasedByEarlierRun {
 			topics[saved.Name] = id
 		}
 	}
@@ -269,7 +273,9 @@ func (p *promotion) followsAccess() bool {
 
 // describeRevokedACLs lists the ACLs that the promotion deletes in a cluster that has clients already.
 func (p *promotion) describeRevokedACLs(ctx context.Context, report *Report) error {
-	if p.number == 0 || p.continues || !p.followsAccess() || p.skipsACLs() || p.newest.Access.ACLsUnknown {
+	isFirstPromotion := p.number == 0
+	appliesACLs := p.followsAccess() && !p.skipsACLs() && !p.newest.Access.ACLsUnknown
+	if isFirstPromotion || p.continues || !appliesACLs {
 		return nil
 	}
 	present, err := p.Cluster.Admin.DescribeACLs(ctx, client.ACLFilter{})

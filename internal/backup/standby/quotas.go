@@ -32,9 +32,9 @@ func (r *round) followQuotas(ctx context.Context) error {
 	var adopted, forgotten []change
 	for quota, value := range wanted {
 		current, exists := present[quota]
-		switch isOurs := r.saved.quotas[quota]; {
+		switch isSetByWriter := r.saved.quotas[quota]; {
 		case exists && current == value:
-		case exists && !isOurs:
+		case exists && !isSetByWriter:
 			r.warn("The standby keeps its own %s of %s, which differs from the source's.", quota.Key, quota.Entity)
 		default:
 			set[quota] = &value
@@ -48,13 +48,13 @@ func (r *round) followQuotas(ctx context.Context) error {
 		}
 	}
 	if err := r.save(ctx, adopted...); err != nil {
-		return notRefusal(err)
+		return hideRefusal(err)
 	}
 	if err := r.alterQuotas(ctx, set); err != nil {
 		return fmt.Errorf("set quotas: %w", err)
 	}
 	if err := r.save(ctx, forgotten...); err != nil {
-		return notRefusal(err)
+		return hideRefusal(err)
 	}
 	return nil
 }

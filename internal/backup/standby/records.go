@@ -36,17 +36,17 @@ func finishedEnd(saved state.Partition) kafka.Offset {
 // the old one has expired or is damaged, the partition is loaded again from the new one.
 func (r *round) importRecords(ctx context.Context) error {
 	damage, err := r.importFromSavedCopies(ctx)
-	var retired []*partition
+	var toReload []*partition
 	for p := range r.partitions {
-		if p.waits || !p.readsRetiredCopy(r.pointPartition(p)) {
+		if p.awaitsReload || !p.readsReplacedCopy(r.pointPartition(p)) {
 			continue
 		}
 		if damage[p.source] != nil || (errors.Is(err, journal.ErrDamaged) && r.lacksSavedCopies(ctx, p)) {
-			retired = append(retired, p)
+			toReload = append(toReload, p)
 		}
 	}
-	if len(retired) > 0 {
-		if err := r.reload(ctx, retired, "the backup has compacted it, and no longer has the offsets at which it continues"); err != nil {
+	if len(toReload) > 0 {
+		if err := r.reload(ctx, toReload, "the backup has compacted it, and no longer has the offsets at which it continues"); err != nil {
 			return err
 		}
 		damage, err = r.importFromSavedCopies(ctx)
@@ -60,8 +60,9 @@ func (r *round) importRecords(ctx context.Context) error {
 	return err
 }
 
-// lacksSavedCopies reports whether the backup has lost offsets that a partition needs of its saved copies. A read
-// fails as a whole for that, and the other partitions must not be loaded again. A failure of the store is no loss.
+// lacksSavedCopies reports whether the backup has lost offsets that a partition needs from its saved copies. One
+// such partition makes the read of all partitions fail, so this finds out which of them must be loaded again. A
+// failure of the store does not count as a loss.
 func (r *round) lacksSavedCopies(ctx context.Context, p *partition) bool {
 	rest := r.pointPartition(p)
 	rest.Start = max(rest.Start, p.next)
@@ -126,7 +127,7 @@ func (r *round) planTransfer() (*transfer, state.Point) {
 		saved := r.pointPartition(p)
 		from := max(p.next, saved.Start)
 		until := finishedEnd(saved)
-		if p.waits || from >= until {
+		if p.awaitsReload || from >= until {
 			continue
 		}
 		t.partitions[p.source] = p
@@ -140,7 +141,8 @@ func (r *round) planTransfer() (*transfer, state.Point) {
 
 func (r *round) appendBatches(ctx context.Context, target *importer.Importer, t *transfer, point state.Point) error {
 	stop := func(l journal.Loss) error {
-		// The lost list of aborted transactions matters for all that is read, also below until.
+		// A loss stops its partition even if it is at or above until. The damaged object may have listed aborted
+		// transactions whose records are below until.
 		if t.damage[l.PartitionID] == nil {
 			t.damage[l.PartitionID] = &l
 		}
@@ -194,7 +196,7 @@ func (r *round) raiseLogStarts(ctx context.Context) error {
 	var raised []*partition
 	starts := map[client.TopicPartition]int64{}
 	for p := range r.partitions {
-		if start := min(r.pointPartition(p).Start, p.logEnd); start > p.logStart && !p.waits {
+		if start := min(r.pointPartition(p).Start, p.logEnd); start > p.logStart && !p.awaitsReload {
 			raised = append(raised, p)
 			starts[client.TopicPartition{Topic: p.name.Topic, Partition: p.name.Partition}] = int64(start)
 		}
@@ -202,12 +204,13 @@ func (r *round) raiseLogStarts(ctx context.Context) error {
 	if len(raised) == 0 {
 		return nil
 	}
-	// An empty import fails unless the topics are still held, which DeleteRecords would not check (invariant 3).
-	held, err := importer.Open(ctx, r.cluster, namesOf(raised))
+	// DeleteRecords would also delete from a topic that has been released meanwhile. Opening an importer sends an
+	// empty import, which fails unless the topics are still held (invariant 3).
+	probe, err := importer.Open(ctx, r.cluster, namesOf(raised))
 	if err != nil {
 		return err
 	}
-	held.Close()
+	probe.Close()
 	if _, err := r.cluster.Admin.DeleteRecords(ctx, starts); err != nil {
 		return fmt.Errorf("raise the log starts: %w", err)
 	}

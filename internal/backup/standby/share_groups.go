@@ -28,7 +28,9 @@ func (s *sourceState) repeatingShareGroups(moved map[state.PositionKey]bool) (gr
 		start, started := s.positions[p]
 		end, selected := s.ends[p.TopicPartition]
 		key := state.PositionKey{Group: p.group, Topic: state.ID(s.topics[p.Topic].ID), Partition: p.Partition, Share: true}
-		if hasFinishedSome := started && selected && lag >= 0 && lag < end-start; hasFinishedSome && !moved[key] {
+		lagIsKnown := started && selected && lag >= 0
+		hasFinishedSome := lagIsKnown && lag < end-start
+		if hasFinishedSome && !moved[key] {
 			groups = append(groups, p.group)
 		}
 	}

@@ -21,8 +21,8 @@ import (
 )
 
 const (
-	// stillTime is how long the source's log ends and committed offsets must stay the same.
-	stillTime = 3 * time.Second
+	// sourceIdleTime is how long the source's log ends and committed offsets must stay the same for it to count as idle.
+	sourceIdleTime = 3 * time.Second
 	// sourcePause is the time between two readings of the source.
 	sourcePause = 500 * time.Millisecond
 	// sourceAttempts is how often the last comparison tries to read it.
@@ -53,8 +53,8 @@ type position struct {
 	client.TopicPartition
 }
 
-// isMovable reports whether a topic of the source is one that clients use.
-func isMovable(name string) bool {
+// isClientTopic reports whether a topic of the source is one that clients use.
+func isClientTopic(name string) bool {
 	return !kafka.IsInternalTopic(name) && name != kafka.RemoteLogMetadataTopic && name != kafka.StandbyStateTopic
 }
 
@@ -79,7 +79,7 @@ func (p *promotion) readSource(ctx context.Context, of part, point state.Point) 
 	if err != nil {
 		return nil, err
 	}
-	maps.DeleteFunc(s.topics, func(name string, _ inspect.Topic) bool { return !isMovable(name) || !of.selects(name) })
+	maps.DeleteFunc(s.topics, func(name string, _ inspect.Topic) bool { return !isClientTopic(name) || !of.selects(name) })
 	var partitions []client.TopicPartition
 	var copied []string
 	for name, t := range s.topics {
@@ -169,10 +169,11 @@ func (s *sourceState) readTransactionalIDs(ctx context.Context, source *inspect.
 	}
 }
 
-func (p *promotion) readSourcePatiently(ctx context.Context, of part, point state.Point) (*sourceState, error) {
+func (p *promotion) readSourceWithRetries(ctx context.Context, of part, point state.Point) (*sourceState, error) {
 	for attempt := 1; ; attempt++ {
 		source, err := p.readSource(ctx, of, point)
-		if err == nil || attempt == sourceAttempts || errors.Is(err, client.ErrTimeout) || !retry.Sleep(ctx, sourcePause) {
+		mayRetry := attempt < sourceAttempts && !errors.Is(err, client.ErrTimeout)
+		if err == nil || !mayRetry || !retry.Sleep(ctx, sourcePause) {
 			return source, err
 		}
 	}
@@ -190,15 +191,16 @@ func (p *promotion) compare(ctx context.Context, of part, point state.Point) []s
 
 func unreadable(err error) string { return "the source, which cannot be read: " + err.Error() }
 
-// standsStill reports whether nothing was written or committed in the part between two readings.
-func (s *sourceState) standsStill(of part, before *sourceState) bool {
+// isUnchangedSince reports whether nothing was written or committed in the part between two readings.
+func (s *sourceState) isUnchangedSince(of part, before *sourceState) bool {
 	return before != nil && maps.Equal(s.ends, before.ends) && maps.Equal(s.positionsIn(of), before.positionsIn(of))
 }
 
-// awaitSource waits until the source equals a point, and has stood still for some time. It leaves that point in
-// newest and in the record. It keeps its point as long as that matches, because a later one can be worse: the
-// first ACL of a topic can keep the backup from reading it.
-func (p *promotion) awaitSource(ctx context.Context, still time.Duration) error {
+// awaitSource waits until the source equals a restore point, and has been idle for idleTime. It leaves that point
+// in newest and in the record. It moves on to a newer point only while the current one does not match, because a
+// newer one can be worse: the denial may be the first ACL of a topic, and then keeps the backup from reading that
+// topic.
+func (p *promotion) awaitSource(ctx context.Context, idleTime time.Duration) error {
 	deadline := time.Now().Add(p.Timeout)
 	var before *sourceState
 	var changed, removed time.Time
@@ -212,17 +214,17 @@ func (p *promotion) awaitSource(ctx context.Context, still time.Duration) error 
 		} else {
 			reasons = source.differences(of, p.newest, p.saved.denials)
 		}
-		if err != nil || !source.standsStill(of, before) {
+		if err != nil || !source.isUnchangedSince(of, before) {
 			changed = time.Now()
 		}
 		before = source
-		if len(reasons) == 0 && time.Since(changed) >= still && time.Since(removed) >= rejoinTime {
+		if len(reasons) == 0 && time.Since(changed) >= idleTime && time.Since(removed) >= rejoinTime {
 			return nil
 		}
-		standsStill := err == nil && time.Since(changed) >= stillTime
-		mayRemove := p.RemoveMembers && standsStill && time.Since(removed) >= removalPause
-		if mayRemove && len(source.busyGroups(of)) > 0 {
-			if err := p.removeMembers(ctx, source.busyGroups(of)); err != nil {
+		isIdle := err == nil && time.Since(changed) >= sourceIdleTime
+		mayRemove := p.RemoveMembers && isIdle && time.Since(removed) >= removalPause
+		if mayRemove && len(source.groupsWithMembers(of)) > 0 {
+			if err := p.removeMembers(ctx, source.groupsWithMembers(of)); err != nil {
 				return err
 			}
 			removed = time.Now()

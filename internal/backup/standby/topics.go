@@ -148,7 +148,8 @@ func (r *round) setCurrent(ids []state.ID) bool {
 	for _, id := range ids {
 		saved := r.point.Topics[id]
 		t := r.topics[saved.Name]
-		if t == nil || !t.followed || t.source != id || t.Partitions < saved.Partitions {
+		followsTopic := t != nil && t.followed && t.source == id
+		if !followsTopic || t.Partitions < saved.Partitions {
 			return false
 		}
 		r.current = append(r.current, t)

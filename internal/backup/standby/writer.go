@@ -42,8 +42,9 @@ type writerRole struct {
 	rank    rank
 	// waiting is called when another member has been chosen.
 	waiting func()
-	// work runs while this member is the writer. Its context ends with that, and stillWriter tells by
-	// the clock, so that a process which has been suspended notices before its next change.
+	// work runs while this member is the writer, and its context ends when the member stops being that. A process
+	// that has been suspended learns this too late, so work calls stillWriter before each change, which checks the
+	// lease by the clock.
 	work func(ctx context.Context, stillWriter func() error) error
 }
 
@@ -89,12 +90,12 @@ func (w writerRole) handle(ctx context.Context, event groupmember.Event, running
 	isPromoting := w.rank == promotionRank && running.isStarted()
 	switch e := event.(type) {
 	case groupmember.Rebalance:
-		claim := runningPromotionRank
+		announcedRank := runningPromotionRank
 		if !isPromoting {
 			running.stop()
-			claim = w.rank
+			announcedRank = w.rank
 		}
-		e.Join(groupmember.Protocol{Name: "writer-1", Metadata: []byte{byte(claim)}})
+		e.Join(groupmember.Protocol{Name: "writer-1", Metadata: []byte{byte(announcedRank)}})
 	case groupmember.Assigned:
 		switch isWriter := len(e.Assignment) > 0; {
 		case !isWriter && isPromoting:

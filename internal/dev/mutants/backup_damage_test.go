@@ -104,8 +104,8 @@ var backupDamageFaults = []fault{
 	{
 		name:    "gap_not_recorded_for_later_runs",
 		file:    damagedRestoreFile,
-		is:      "return e.writeGapReceipt(ctx, t, l.Partition)",
-		becomes: "if PLANTED {\nreturn nil\n}\nreturn e.writeGapReceipt(ctx, t, l.Partition)",
+		is:      "return e.writeSkippedRanges(ctx, t, l.Partition)",
+		becomes: "if PLANTED {\nreturn nil\n}\nreturn e.writeSkippedRanges(ctx, t, l.Partition)",
 		test:    "TestAChangedByteCostsOnlyItsRun",
 		testDir: damagedRestoreDir,
 	},

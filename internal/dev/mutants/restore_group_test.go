@@ -12,8 +12,8 @@ var restoreGroupFaults = []fault{
 	{
 		name:    "group_keeps_an_offset_past_the_end_of_its_point",
 		file:    restoreDir + "/group_offsets.go",
-		is:      "if described && g.point.index == nil {",
-		becomes: "if described && g.point.index == nil && !PLANTED {",
+		is:      "if described && !g.point.isGeneration() {",
+		becomes: "if described && !g.point.isGeneration() && !PLANTED {",
 		test:    "TestARestoredGroupSkipsNoRecordOfChangedTopics",
 		testDir: backupTools,
 	},

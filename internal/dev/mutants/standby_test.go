@@ -61,8 +61,8 @@ var standbyModelFaults = []fault{
 	{
 		name:    "expired_copy_stops_the_follower",
 		file:    standbyDir + "/records.go",
-		is:      "if len(retired) > 0 {",
-		becomes: "if len(retired) > 0 && !PLANTED {",
+		is:      "if len(toReload) > 0 {",
+		becomes: "if len(toReload) > 0 && !PLANTED {",
 		test:    standbyModel,
 		testDir: backupDir,
 	},
@@ -77,8 +77,8 @@ var standbyModelFaults = []fault{
 	{
 		name:    "renewed_copies_not_saved",
 		file:    standbyDir + "/history.go",
-		is:      "!p.waits && !p.readsRetiredCopy(saved) {",
-		becomes: "!PLANTED && !p.waits && !p.readsRetiredCopy(saved) {",
+		is:      "!p.awaitsReload && !p.readsReplacedCopy(saved) {",
+		becomes: "!PLANTED && !p.awaitsReload && !p.readsReplacedCopy(saved) {",
 		test:    standbyModel,
 		testDir: backupDir,
 	},
@@ -181,8 +181,8 @@ var standbyFaults = []fault{
 		name:      "own_quota_replaced",
 		invariant: standbyDir + " 3",
 		file:      standbyDir + "/quotas.go",
-		is:        "case exists && !isOurs:",
-		becomes:   "case exists && !isOurs && !PLANTED:",
+		is:        "case exists && !isSetByWriter:",
+		becomes:   "case exists && !isSetByWriter && !PLANTED:",
 		test:      "TestTheFollowerChangesNothingThatItDidNotCreate",
 		testDir:   backupTools,
 	},
@@ -331,8 +331,8 @@ var standbyFaults = []fault{
 	{
 		name:    "follower_works_during_a_rebalance",
 		file:    standbyDir + "/writer.go",
-		is:      "\t\t\trunning.stop()\n\t\t\tclaim",
-		becomes: "\t\t\tif !PLANTED { running.stop() }\n\t\t\tclaim",
+		is:      "\t\t\trunning.stop()\n\t\t\tannouncedRank",
+		becomes: "\t\t\tif !PLANTED { running.stop() }\n\t\t\tannouncedRank",
 		test:    "TestFollowersAndPromotionsNeverWriteAtTheSameTime",
 	},
 	{

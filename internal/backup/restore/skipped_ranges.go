@@ -13,15 +13,16 @@ import (
 	"barnabas/internal/protocol/kafka"
 )
 
-// gapsGroup has a gapReceipt as the metadata of its offset in each partition from which a restore has left
-// out the offsets of a damaged object. Nothing else in the target shows those to a later run, which does not
-// read the records that are restored already.
+// gapsGroup is the consumer group that records which offsets a restore has skipped because of a damaged object. It
+// commits an offset in each such partition, with a skippedRanges as its metadata. A later run does not read the
+// records that are restored already, so without this it would not know of the loss.
 const gapsGroup = "barnabas-restore-gaps"
 
-// maxReceiptSize is the default of offset.metadata.max.bytes.
-const maxReceiptSize = 4096
+// maxOffsetMetadataSize is the default of offset.metadata.max.bytes.
+const maxOffsetMetadataSize = 4096
 
-type gapReceipt struct {
+// skippedRanges lists the offsets that are left out of one partition of the target.
+type skippedRanges struct {
 	// ID is that of the topic in the target.
 	ID   state.ID    `json:"id"`
 	Lost []lostRange `json:"lost"`
@@ -29,11 +30,11 @@ type gapReceipt struct {
 	Joined bool `json:"joined,omitempty"`
 }
 
-// readGapReceipts finds the offsets that earlier runs have left out.
-func (p *Plan) readGapReceipts(ctx context.Context) error {
+// readSkippedRanges finds the offsets that earlier runs have left out.
+func (p *Plan) readSkippedRanges(ctx context.Context) error {
 	continued := map[string]*Topic{}
 	for _, t := range p.Topics {
-		if t.exists && t.Kind == state.Copied {
+		if t.createdEarlier && t.Kind == state.Copied {
 			continued[t.Name] = t
 		}
 	}
@@ -50,7 +51,7 @@ func (p *Plan) readGapReceipts(ctx context.Context) error {
 		return fmt.Errorf("read the offsets of group %s, which hold the losses of earlier runs: %w", gapsGroup, err)
 	}
 	for partition, offset := range offsets {
-		var r gapReceipt
+		var r skippedRanges
 		t := continued[partition.Topic]
 		if t == nil || json.Unmarshal([]byte(offset.Metadata), &r) != nil || r.ID != state.ID(p.existing[t.Name].ID) {
 			continue
@@ -66,13 +67,13 @@ func (p *Plan) readGapReceipts(ctx context.Context) error {
 	return nil
 }
 
-// writeGapReceipt records the offsets that are left out of a partition.
-func (e *execution) writeGapReceipt(ctx context.Context, t *Topic, partition int32) error {
+// writeSkippedRanges records the offsets that are left out of a partition.
+func (e *execution) writeSkippedRanges(ctx context.Context, t *Topic, partition int32) error {
 	topic, err := e.awaitTopic(ctx, t.Name)
 	if err != nil {
 		return err
 	}
-	text, err := gapReceipt{ID: state.ID(topic.ID), Lost: t.skipped.lost[partition]}.encode()
+	text, err := skippedRanges{ID: state.ID(topic.ID), Lost: t.skipped.lost[partition]}.encode()
 	if err != nil {
 		return err
 	}
@@ -84,11 +85,12 @@ func (e *execution) writeGapReceipt(ctx context.Context, t *Topic, partition int
 	return nil
 }
 
-// encode joins the last ranges of a receipt as far as its size demands.
-func (r gapReceipt) encode() ([]byte, error) {
+// encode returns JSON of at most maxOffsetMetadataSize bytes. While the list is too long for that, its second half
+// is joined into one range.
+func (r skippedRanges) encode() ([]byte, error) {
 	for {
 		text, err := json.Marshal(r)
-		if err != nil || len(text) <= maxReceiptSize {
+		if err != nil || len(text) <= maxOffsetMetadataSize {
 			return text, err
 		}
 		half := len(r.Lost) / 2
