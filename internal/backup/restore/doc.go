@@ -53,6 +53,7 @@
 //  11. A restore to a time has the records up to it, or a loss that counts them, and none that is known to be later.
 //  12. A restore of the whole cluster names the deleted topics, and does not succeed without most or all of them.
 //  13. An imported partition continues above its margin, and a group that had read everything is at that end.
+//  14. No position of a group in which restores keep their own state is restored.
 //
 // # Files
 //
@@ -90,6 +91,7 @@
 //	produce.go       produces copied records at new offsets, instead of importing them
 //	sender.go        a producer that stops at its first failure
 //	offsets.go       translates and commits the offsets of groups
+//	own_groups.go    leaves out the groups in which restores keep their state
 //	share.go         the start offsets of share groups
 //	group.go         the plan of a restore of groups, which changes no topic
 //	group_*.go       its points, its offsets, their checks against truncated and restored logs, and its execution

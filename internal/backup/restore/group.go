@@ -120,6 +120,10 @@ func (p *GroupPlan) readTarget(ctx context.Context) error {
 }
 
 func (p *GroupPlan) planGroup(ctx context.Context, g *Group, base point) error {
+	if IsOwnGroup(g.ID) {
+		p.problem("Group %s holds the state of earlier restores, and is never restored. Leave it out of --group.", g.ID)
+		return nil
+	}
 	found, err := p.choosePoint(ctx, g, base)
 	if !found {
 		return sourceError(err)

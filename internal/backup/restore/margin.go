@@ -53,7 +53,7 @@ func (p *Plan) topicsWithMargin() []*Topic {
 // takesMargin returns a function that reports whether a topic can have a margin, and would be helped by one.
 func (p *Plan) takesMargin() func(*Topic) bool {
 	groups := map[string]bool{}
-	for key := range p.point.Positions {
+	for key := range UserPositions(p.point.Point) {
 		groups[key.Group] = true
 	}
 	return func(t *Topic) bool {

@@ -29,10 +29,7 @@ type positionsByTopic map[state.ID]map[groupKey]map[int32]state.Position
 
 func positionsOf(point state.Point) positionsByTopic {
 	all := positionsByTopic{}
-	for key, position := range point.Positions {
-		if key.Group == progressGroup {
-			continue
-		}
+	for key, position := range UserPositions(point) {
 		r := groupKey{group: key.Group, share: key.Share}
 		if all[key.Topic] == nil {
 			all[key.Topic] = map[groupKey]map[int32]state.Position{}

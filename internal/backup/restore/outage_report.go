@@ -111,7 +111,7 @@ func (p *Plan) describeRepeats(o *outage) {
 		p.warn("A transaction from after restore point %d is restored in part if it also wrote to a partition that lacks its later records.", o.base.Number)
 	}
 	readers := map[string]bool{}
-	for key, position := range o.later.Positions {
+	for key, position := range UserPositions(o.later.Point) {
 		moved := o.base.Positions[key].Offset != position.Offset
 		isRestored := !p.options.SkipOffsets && p.options.selects(o.later.Topics[key.Topic].Name)
 		if moved && !key.Share && isRestored {

@@ -56,7 +56,7 @@ func (p *Plan) listOutageTopics(ctx context.Context, o *outage) error {
 func (p *Plan) restoredGroups(o *outage) []string {
 	groups := map[string]bool{}
 	for _, from := range []point{o.base, o.later} {
-		for key := range from.Positions {
+		for key := range UserPositions(from.Point) {
 			if name := from.Topics[key.Topic].Name; !p.options.SkipOffsets && p.options.selects(name) && !isStreamsTopic(key.Group, name) {
 				groups[key.Group] = true
 			}
@@ -164,7 +164,7 @@ func (t *outageTopic) extend(extended point) {
 		}
 	}
 	extended.Topics[t.id] = topic
-	for key := range t.source.Positions {
+	for key := range UserPositions(t.source.Point) {
 		if _, known := extended.Positions[key]; key.Topic == t.id && !known {
 			extended.Positions[key] = state.Position{Offset: state.NoStart}
 		}

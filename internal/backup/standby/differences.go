@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"barnabas/client"
+	"barnabas/internal/backup/restore"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/protocol/kafka"
 )
@@ -93,11 +94,11 @@ func (s *sourceState) hasEndsOf(point state.Point, topic state.ID) bool {
 	return true
 }
 
-// positionsIn returns the positions in the existing partitions of a part.
+// positionsIn returns the positions in the existing partitions of a part, except those that are never restored.
 func (s *sourceState) positionsIn(of part) map[position]int64 {
 	positions := maps.Clone(s.positions)
 	maps.DeleteFunc(positions, func(p position, _ int64) bool {
-		return !of.selects(p.Topic) || p.Partition >= s.topics[p.Topic].Partitions
+		return restore.IsOwnGroup(p.group) || !of.selects(p.Topic) || p.Partition >= s.topics[p.Topic].Partitions
 	})
 	return positions
 }
@@ -107,7 +108,7 @@ func (s *sourceState) positionsIn(of part) map[position]int64 {
 // promotion would otherwise go ahead without having compared that group.
 func (s *sourceState) movedGroups(of part, point state.Point) (groups []string) {
 	unmatched := s.positionsIn(of)
-	for key, saved := range point.Positions {
+	for key, saved := range restore.UserPositions(point) {
 		p := position{group: key.Group, TopicPartition: client.TopicPartition{Topic: point.Topics[key.Topic].Name, Partition: key.Partition}}
 		if !of.selects(p.Topic) || !isClientTopic(p.Topic) || saved.Offset < 0 {
 			continue

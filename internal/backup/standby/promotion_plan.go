@@ -247,7 +247,7 @@ func (p *promotion) describeDeleted(report *Report) {
 func (p *promotion) describeSharedGroups(report *Report, of part, point state.Point) {
 	inside := map[string]bool{}
 	outside := map[string]bool{}
-	for key := range point.Positions {
+	for key := range restore.UserPositions(point) {
 		name := point.Topics[key.Topic].Name
 		if of.selects(name) {
 			inside[key.Group] = true
