@@ -26,8 +26,8 @@ const (
 	rebalanceWait = 3 * time.Second
 	// The pause between two inquiries is an eighth of the wait so far, within these limits. A
 	// rebalance may take minutes.
-	minInquiryPause = progress.Patience / 2
-	maxInquiryPause = 5 * progress.Patience
+	minInquiryPause = progress.Timeout / 2
+	maxInquiryPause = 5 * progress.Timeout
 	// blockingWriteBytes is the size from which a request may not fit an empty send buffer.
 	blockingWriteBytes = 8 << 10
 )
@@ -45,7 +45,7 @@ type responseWait struct {
 }
 
 func (w *silenceWatch) restartLocked(wait *responseWait, key kmsg.Key, now time.Time) {
-	wait.due = now.Add(progress.Patience)
+	wait.due = now.Add(progress.Timeout)
 	wait.partitions = nil
 	switch key {
 	case kmsg.Fetch, kmsg.ShareFetch:
@@ -108,9 +108,9 @@ func (c *watchedConn) Write(request []byte) (int, error) {
 }
 
 // watchWaits starts the inquiries about a broker. It ends when the broker owes nothing, or with ctx.
-// While the broker responds in time, it wakes once in progress.Patience.
+// While the broker responds in time, it wakes once in progress.Timeout.
 func (w *silenceWatch) watchWaits(ctx context.Context, b *watchedBroker) {
-	timer := time.NewTimer(progress.Patience)
+	timer := time.NewTimer(progress.Timeout)
 	defer timer.Stop()
 	for turn := rand.IntN(1 << 16); ; {
 		select {
@@ -150,7 +150,7 @@ func (w *silenceWatch) checkWaits(ctx context.Context, b *watchedBroker, now tim
 		return nil, 0
 	}
 	overdue = overdueWaits{}
-	sleep = progress.Patience // no new wait is due sooner
+	sleep = progress.Timeout // no new wait is due sooner
 	for key, wait := range b.waits {
 		if inquire && b.isOverdueLocked(key, now) {
 			overdue[key] = wait.due

@@ -132,7 +132,7 @@ func (w *silenceWatch) OnNewClient(engine *kgo.Client) {
 	if w.dial == nil {
 		w.probeAfter = engine.OptValue(kgo.RequestTimeoutOverhead).(time.Duration) / 2
 		w.fetchWait = engine.OptValue(kgo.FetchMaxWait).(time.Duration)
-		w.leaveFor = progress.Patience + engine.OptValue(kgo.RetryBackoffFn).(func(int) time.Duration)(1)
+		w.leaveFor = progress.Timeout + engine.OptValue(kgo.RetryBackoffFn).(func(int) time.Duration)(1)
 		w.bootstrap = bootstrapServersOf(engine)
 		w.dial = w.contact.wrap(guardWrites(dialerFor(engine, w.dialOptions), w.beforeWrite))
 	}

@@ -24,7 +24,7 @@ func (l Flood) Run() (load.Result, error) {
 	var batches batchCounter
 	client, err := kgo.NewClient(kgo.SeedBrokers(l.Address), kgo.DefaultProduceTopic(l.Topic), kgo.WithHooks(&batches),
 		kgo.ProducerLinger(5*time.Millisecond), kgo.ProducerBatchMaxBytes(l.BatchBytes), kgo.ProducerBatchCompression(l.Codec),
-		kgo.MaxBufferedRecords(bufferBytes/RecordBytes), kgo.RecordDeliveryTimeout(patience), kgo.DisableClientMetrics())
+		kgo.MaxBufferedRecords(bufferBytes/RecordBytes), kgo.RecordDeliveryTimeout(serverTimeout), kgo.DisableClientMetrics())
 	if err != nil {
 		return load.Result{}, err
 	}

@@ -20,8 +20,8 @@ const (
 	RecordBytes = 1024
 	// bufferBytes is the default of buffer.memory in Apache Kafka's producer.
 	bufferBytes = 32 << 20
-	// patience bounds every wait for the server.
-	patience = 2 * time.Minute
+	// serverTimeout bounds every wait for the server.
+	serverTimeout = 2 * time.Minute
 	// lead is the beginning of each offer, which is left out of its latencies.
 	lead = 500 * time.Millisecond
 )
@@ -84,7 +84,7 @@ func (t *tally) add(value []byte, now time.Duration) {
 func Start(brokers []string, topic string, end int64, groups int) (*Flow, error) {
 	producer, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.DefaultProduceTopic(topic),
 		kgo.ProducerLinger(time.Millisecond), kgo.ProducerBatchMaxBytes(128<<10), kgo.ProducerBatchCompression(kgo.NoCompression()),
-		kgo.MaxBufferedRecords(bufferBytes/RecordBytes), kgo.RecordDeliveryTimeout(patience), kgo.DisableClientMetrics())
+		kgo.MaxBufferedRecords(bufferBytes/RecordBytes), kgo.RecordDeliveryTimeout(serverTimeout), kgo.DisableClientMetrics())
 	if err != nil {
 		return nil, err
 	}

@@ -56,7 +56,7 @@ func (r *reader) take(fetches kgo.Fetches, now time.Duration) {
 
 // await returns the tally once it has so many records or an error, and starts a new one.
 func (r *reader) await(records int) tally {
-	for deadline := time.Now().Add(patience); ; time.Sleep(5 * time.Millisecond) {
+	for deadline := time.Now().Add(serverTimeout); ; time.Sleep(5 * time.Millisecond) {
 		r.mu.Lock()
 		got := r.got
 		if time.Now().After(deadline) {

@@ -52,7 +52,7 @@
 //	last_server.go              the signs of which server last ran on the data
 //	first_release.go            the variables that release 0.1 ignored
 //	client_auth.go              a dynamic ssl.client.auth never weakens the file's
-//	review.go                   the verdicts of Load and With by key, for checking another node
+//	review.go                   what Load and With make of each key, for checking another node
 //	dynamic.go                  what a running node may be given
 //	group.go client_metrics.go  groups and client-metrics resources: sources, validation
 //	group_share.go group_streams.go

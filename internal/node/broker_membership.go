@@ -47,10 +47,10 @@ func (n *broker) startMembership(at membership.Metadata) {
 	})
 }
 
-// logsPatience is how long the only broker of a cluster keeps clients waiting for logs that
-// are not open yet. A client that finds a partition without a leader waits as well, and
-// mostly longer: franz-go asks again after 5 seconds.
-const logsPatience = 2 * time.Second
+// openLogsTimeout is how long the only broker of a cluster keeps clients waiting for logs that are not
+// open yet. Serving clients sooner would not help them: a client that finds a partition without a leader
+// waits as well, and mostly longer. franz-go, for example, asks again after 5 seconds.
+const openLogsTimeout = 2 * time.Second
 
 // join takes the broker from registration to serving clients, unless membership stops first.
 //
@@ -78,7 +78,7 @@ func (n *broker) join(m *membership.Member) {
 		return
 	}
 	n.producerIDs.Prefetch()
-	late, cancel := n.after(logsPatience)
+	late, cancel := n.after(openLogsTimeout)
 	defer cancel()
 	// The heartbeat's response may be ahead of this broker's metadata, which must show it
 	// as unfenced before a client asks.

@@ -122,7 +122,7 @@ func TestAcksOneOutlivesTheHostOfAControllerAndAFollower(t *testing.T) {
 	}
 	// The leader's own lease ends less than a second after the first write that broker 4 lacks.
 	write()
-	for began := time.Now(); time.Since(began) < progress.Patience; {
+	for began := time.Now(); time.Since(began) < progress.Timeout; {
 		write()
 	}
 	write()

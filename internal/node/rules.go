@@ -7,7 +7,7 @@ import (
 	"barnabas/internal/node/listenerauth"
 )
 
-// Rules gives tools the verdicts that a node reaches beyond those of config.Load.
+// Rules lets tools run the checks of a configuration that a node makes beyond those of config.Load.
 type Rules struct{}
 
 // Refusals returns why Start would refuse the listeners' security, the assignors or the store of a

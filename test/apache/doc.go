@@ -31,8 +31,8 @@
 //	catalog_test.go  the classes and methods in the jars
 //	lane_test.go     spreads jobs over JVMs
 //	jvm_test.go      one JVM in its namespaces
-//	result_test.go   the verdict on a method
-//	journal_test.go  the verdicts of a run
+//	result_test.go   the result of a method
+//	journal_test.go  the results of a run
 //	shim/kafka/server     the two classes that replace Apache Kafka's
 //	shim/barnabas/node    a Barnabas process for a test's node
 //	shim/barnabas/stub    the servers' internals that tests may use

@@ -9,12 +9,12 @@ import (
 	"sync"
 )
 
-// journal holds the latest verdict on each method. It appends each to a file, from which an interrupted run continues.
+// journal holds the latest result of each method. It appends each to a file, from which an interrupted run continues.
 type journal struct {
-	mu       sync.Mutex
-	file     *os.File          // guarded by mu
-	verdicts map[string]result // guarded by mu
-	err      error             // guarded by mu; of the writes
+	mu      sync.Mutex
+	file    *os.File          // guarded by mu
+	results map[string]result // guarded by mu
+	err     error             // guarded by mu; of the writes
 }
 
 func openJournal(path string) (*journal, error) {
@@ -22,11 +22,11 @@ func openJournal(path string) (*journal, error) {
 	if err != nil {
 		return nil, err
 	}
-	j := &journal{file: file, verdicts: map[string]result{}}
+	j := &journal{file: file, results: map[string]result{}}
 	text, err := io.ReadAll(file)
 	for line := range strings.Lines(string(text)) {
-		verdict, parseErr := parseResult(strings.TrimSuffix(line, "\n"))
-		j.verdicts[verdict.name] = verdict
+		r, parseErr := parseResult(strings.TrimSuffix(line, "\n"))
+		j.results[r.name] = r
 		err = errors.Join(err, parseErr)
 	}
 	if err != nil {
@@ -35,19 +35,19 @@ func openJournal(path string) (*journal, error) {
 	return j, nil
 }
 
-func (j *journal) record(verdict result) {
+func (j *journal) record(r result) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.verdicts[verdict.name] = verdict
-	_, err := fmt.Fprintln(j.file, verdict)
+	j.results[r.name] = r
+	_, err := fmt.Fprintln(j.file, r)
 	j.err = errors.Join(j.err, err)
 }
 
-// verdict has an empty status if the method has not run.
-func (j *journal) verdict(className, method string) result {
+// latest returns the latest result of a method. Its status is empty if the method has not run.
+func (j *journal) latest(className, method string) result {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return j.verdicts[className+"."+method]
+	return j.results[className+"."+method]
 }
 
 func (j *journal) close() error {

@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// patience is how long a JVM may go without a result before it is killed.
-const patience = 5 * time.Minute
+// resultTimeout is how long a JVM may go without a result before it is killed.
+const resultTimeout = 5 * time.Minute
 
 // isolate is the script that prepares new namespaces and then runs its arguments. Loopback is the only
 // network, and no resolver is configured. The nodes' directories are in memory, below the working directory.
@@ -102,7 +102,7 @@ func (j *jvm) run(job class) ([]result, error) {
 	}
 	var variants []result
 	for {
-		if err := j.results.SetReadDeadline(time.Now().Add(patience)); err != nil {
+		if err := j.results.SetReadDeadline(time.Now().Add(resultTimeout)); err != nil {
 			return variants, err
 		}
 		if !j.lines.Scan() {

@@ -18,10 +18,10 @@ const (
 	nodeless status = "nodeless" // passed without a Barnabas process
 )
 
-// result is a line from Reporter.java, or the verdict on a method.
+// result is a line from Reporter.java, or the combined result of all variants of a method.
 type result struct {
 	status status
-	// name is "CLASS.METHOD" in a verdict. For a variant it is the method, or "" for the setup or teardown of its class.
+	// name is "CLASS.METHOD" in a combined result. For a variant it is the method, or "" for the setup or teardown of its class.
 	name    string
 	took    time.Duration
 	message string
@@ -40,26 +40,26 @@ func (r result) String() string {
 	return fmt.Sprintf("%s\t%s\t%d\t%s", r.status, r.name, r.took.Milliseconds(), r.message)
 }
 
-// judge returns the verdict on a method. It has passed if it has variants, and they and its class have all passed.
+// judge returns the combined result of a method. The method has passed if it has variants, and they and its class have all passed.
 func judge(className, method string, variants []result) result {
-	verdict := result{status: passed, name: className + "." + method}
+	combined := result{status: passed, name: className + "." + method}
 	ran := false
 	for _, v := range variants {
 		if v.name != method && v.name != "" {
 			continue
 		}
 		ran = true
-		verdict.took += v.took
-		if v.status != passed && verdict.status != failed {
-			verdict.status = v.status
-			verdict.message = v.message
+		combined.took += v.took
+		if v.status != passed && combined.status != failed {
+			combined.status = v.status
+			combined.message = v.message
 		}
 	}
 	if !ran {
-		verdict.status = failed
-		verdict.message = "JUnit reported no result"
+		combined.status = failed
+		combined.message = "JUnit reported no result"
 	}
-	return verdict
+	return combined
 }
 
 func TestMethodPassesOnlyIfAllVariantsPass(t *testing.T) {

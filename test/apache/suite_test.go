@@ -39,12 +39,12 @@ func TestApacheKafkasTestsPass(t *testing.T) {
 		}
 	}()
 
-	pending := filter(selected, func(className, method string) bool { return results.verdict(className, method).status == "" })
+	pending := filter(selected, func(className, method string) bool { return results.latest(className, method).status == "" })
 	if err := runJobs(options, lanes(), splitJobs(pending), results.record); err != nil {
 		t.Fatal(err)
 	}
 	mayRepeat := func(className, method string) bool {
-		return l.rule(className, method) == repeated && results.verdict(className, method).status != passed
+		return l.rule(className, method) == repeated && results.latest(className, method).status != passed
 	}
 	for range repeats {
 		again := filter(selected, mayRepeat)
@@ -55,7 +55,7 @@ func TestApacheKafkasTestsPass(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	reportVerdicts(t, selected, results)
+	reportResults(t, selected, results)
 }
 
 func lanes() int {
@@ -127,17 +127,17 @@ func prepareRun(t *testing.T) jvmOptions {
 	return options
 }
 
-func reportVerdicts(t *testing.T, selected []class, results *journal) {
+func reportResults(t *testing.T, selected []class, results *journal) {
 	var total, good int
 	for _, c := range selected {
 		for _, method := range c.methods {
 			total++
-			verdict := results.verdict(c.name, method)
-			if verdict.status == passed {
+			r := results.latest(c.name, method)
+			if r.status == passed {
 				good++
 				continue
 			}
-			t.Errorf("%s.%s %s: %s", c.name, method, verdict.status, verdict.message)
+			t.Errorf("%s.%s %s: %s", c.name, method, r.status, r.message)
 		}
 	}
 	fmt.Printf("%d of %d methods of Apache Kafka's tests passed\n", good, total)

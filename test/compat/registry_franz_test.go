@@ -84,19 +84,19 @@ func (franzSerde) write(t *testing.T, s services, topics []string) {
 			referenced, err := registry.CreateSchema(ctx, topic+"/customer", customer)
 			noError(t, err)
 			schema := sr.Schema{Type: customer.Type, Schema: text, References: []sr.SchemaReference{{Name: name, Subject: referenced.Subject, Version: referenced.Version}}}
-			verdict, err := registry.CheckCompatibility(sr.WithParams(ctx, sr.Verbose), topic+"-value", -1, schema)
+			compatibility, err := registry.CheckCompatibility(sr.WithParams(ctx, sr.Verbose), topic+"-value", -1, schema)
 			noError(t, err)
 			created, err := registry.CreateSchema(ctx, topic+"-value", schema)
 			if refusal, ok := errors.AsType[*sr.ResponseError](err); i == 2 {
-				if !ok || refusal.StatusCode != 409 || verdict.Is || !strings.Contains(fmt.Sprint(verdict.Messages), "id") {
-					t.Fatalf("%s: version 3 got %+v, %v", topic, verdict, err)
+				if !ok || refusal.StatusCode != 409 || compatibility.Is || !strings.Contains(fmt.Sprint(compatibility.Messages), "id") {
+					t.Fatalf("%s: version 3 got %+v, %v", topic, compatibility, err)
 				}
 				break
 			}
 			noError(t, err)
 			referrers, err := registry.SchemaReferences(ctx, referenced.Subject, referenced.Version)
-			if err != nil || !verdict.Is || created.Version != i+1 || len(referrers) != i+1 {
-				t.Fatalf("%s: %+v, %+v, referrers %+v, %v", topic, verdict, created, referrers, err)
+			if err != nil || !compatibility.Is || created.Version != i+1 || len(referrers) != i+1 {
+				t.Fatalf("%s: %+v, %+v, referrers %+v, %v", topic, compatibility, created, referrers, err)
 			}
 			options := []sr.EncodingOpt{sr.EncodeFn(func(v any) ([]byte, error) { return encodeOrder(schema.Type, v.(order)) })}
 			if schema.Type == sr.TypeProtobuf {

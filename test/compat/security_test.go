@@ -152,9 +152,9 @@ func addSCRAMUser(ctx context.Context, t *testing.T, address string) {
 	}
 }
 
-// sendOne writes a record and returns the client's debug log. With patient it tries again
+// sendOne writes a record and returns the client's debug log. With retryLogin it tries again
 // after a failed login, because the broker learns of a new SCRAM user with a delay.
-func sendOne(ctx context.Context, pairs []string, patient bool) (string, error) {
+func sendOne(ctx context.Context, pairs []string, retryLogin bool) (string, error) {
 	properties := kafkaclient.Properties{}
 	for i := 0; i < len(pairs); i += 2 {
 		properties[pairs[i]] = pairs[i+1]
@@ -164,7 +164,7 @@ func sendOne(ctx context.Context, pairs []string, patient bool) (string, error) 
 	if err != nil {
 		return "", err
 	}
-	for again := true; again; again = patient && errors.Is(err, kerr.SaslAuthenticationFailed) {
+	for again := true; again; again = retryLogin && errors.Is(err, kerr.SaslAuthenticationFailed) {
 		_, err = producer.SendSync(ctx, kafkaclient.ProducerRecord{Topic: "secure"})
 	}
 	err = errors.Join(err, producer.Close())

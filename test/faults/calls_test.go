@@ -165,20 +165,20 @@ func recordTools() []call {
 		consume = "console-consumer {common} --topic {id} --max-messages 5 "
 		perf    = "producer-perf-test {common} --topic {id} --throughput -1 "
 		// By default the tool gives a request 1.5 seconds, and a held one would be sent again.
-		patient = "request.timeout.ms=30000 delivery.timeout.ms=120000 "
+		longTimeouts = "request.timeout.ms=30000 delivery.timeout.ms=120000 "
 		// The hash of this key selects partition 0 of two.
 		keyed = "a\tv0\n"
 	)
 	sent := keys{kmsg.Produce}
 	fetched := keys{kmsg.Fetch}
 	return []call{
-		{name: "console-producer", line: produce + " --sync", stdin: lines(3, 5), at: sent, skip: 1, properties: patient + "linger.ms=0"},
-		{name: "console-producer many", line: produce, stdin: lines(300, 100), at: sent, properties: patient + "linger.ms=5"},
+		{name: "console-producer", line: produce + " --sync", stdin: lines(3, 5), at: sent, skip: 1, properties: longTimeouts + "linger.ms=0"},
+		{name: "console-producer many", line: produce, stdin: lines(300, 100), at: sent, properties: longTimeouts + "linger.ms=5"},
 		{name: "console-producer keyed", line: produce + " --reader-property parse.key=true", stdin: keyed, only: "leaderless", properties: "linger.ms=0"},
-		{name: "console-producer above batch.size", line: produce, stdin: lines(3, 1500), properties: patient, only: "limits"},
-		{name: "console-producer above max.message.bytes", line: produce, stdin: "a\n" + lines(1, 3000), properties: patient, only: "limits"},
-		{name: "console-producer above max.request.size", line: produce, stdin: "a\n" + lines(1, 5000) + "b\n", properties: patient, only: "limits"},
-		{name: "console-producer sync too large", line: produce + " --sync", stdin: "a\n" + lines(1, 3000) + "b\n", properties: patient, only: "limits"},
+		{name: "console-producer above batch.size", line: produce, stdin: lines(3, 1500), properties: longTimeouts, only: "limits"},
+		{name: "console-producer above max.message.bytes", line: produce, stdin: "a\n" + lines(1, 3000), properties: longTimeouts, only: "limits"},
+		{name: "console-producer above max.request.size", line: produce, stdin: "a\n" + lines(1, 5000) + "b\n", properties: longTimeouts, only: "limits"},
+		{name: "console-producer sync too large", line: produce + " --sync", stdin: "a\n" + lines(1, 3000) + "b\n", properties: longTimeouts, only: "limits"},
 		{name: "console-consumer classic", line: consume + "--group {id} --from-beginning", at: fetched, skip: 1, needs: laterRecords},
 		// Apache Kafka's tool can stall on a recreated topic in this protocol.
 		{name: "console-consumer consumer", except: "recreate", line: consume + "--group {id} --from-beginning", at: fetched, skip: 1, needs: laterRecords, properties: "group.protocol=consumer"},

@@ -10,7 +10,7 @@
 //	takeover_test.go the same from earlier releases, with leaders killed at each mixed stage
 //	takeover_admin_test.go  the administrative requests that must work meanwhile
 //	injected_loss_test.go   losses that the load must notice
-//	migration_check_test.go doctor --migration: its findings, its commands and its verdicts
+//	migration_check_test.go doctor --migration: its findings, its commands and its conclusions
 //	guide_test.go    the migration guide, step by step and back
 //	deposed_test.go  what a replaced coordinator that is cut off responds, on both servers
 //	old_copy_test.go a replica from a backup goes to Apache Kafka and back

@@ -11,13 +11,13 @@ import (
 	"barnabas/test/kit"
 )
 
-var recordAvro = flag.Bool("record-avro", false, "record the verdicts of Apache Avro that package schemas is compared with")
+var recordAvro = flag.Bool("record-avro", false, "record the results of Apache Avro that package schemas is compared with")
 
 const avroVersion = "1.12.1"
 
-// TestAvroVerdicts checks that the verdicts which package schemas replays are those of Apache Avro's
+// TestAvroResults checks that the results which package schemas replays are those of Apache Avro's
 // Java library. After a change to the generator of the pairs, run it with -record-avro.
-func TestAvroVerdicts(t *testing.T) {
+func TestAvroResults(t *testing.T) {
 	apache, err := kit.InstallApache() // for Jackson and SLF4J, which Avro needs
 	if err != nil {
 		t.Fatal(err)
@@ -25,8 +25,8 @@ func TestAvroVerdicts(t *testing.T) {
 	dir := t.TempDir()
 	schemas := filepath.Join("..", "..", "internal", "formats", "schemas")
 	pairs := filepath.Join(dir, "pairs")
-	fresh := filepath.Join(dir, "verdicts")
-	recorded := filepath.Join(schemas, "testdata", "avro_verdicts.txt")
+	fresh := filepath.Join(dir, "results")
+	recorded := filepath.Join(schemas, "testdata", "avro_compatibility.txt")
 	if *recordAvro {
 		fresh = recorded
 	}
@@ -36,7 +36,7 @@ func TestAvroVerdicts(t *testing.T) {
 	for _, cmd := range []*exec.Cmd{
 		generate,
 		exec.Command("mvn", "-q", "-B", "dependency:copy", "-Dartifact=org.apache.avro:avro:"+avroVersion, "-DoutputDirectory="+dir),
-		exec.Command("java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp", classPath, filepath.Join("testdata", "AvroVerdicts.java"), pairs, fresh),
+		exec.Command("java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp", classPath, filepath.Join("testdata", "AvroResults.java"), pairs, fresh),
 	} {
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v\n%s", cmd.Args[0], err, out)

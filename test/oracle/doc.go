@@ -60,5 +60,5 @@
 // short_commands_test.go runs the tests of the short commands against Apache Kafka.
 // acls_test.go checks the recordings of the authorization matrix and of the acls tool.
 // streams_test.go checks the recordings of Kafka Streams that package streams replays,
-// and avro_test.go the verdicts of Apache Avro that package schemas replays.
+// and avro_test.go the results of Apache Avro that package schemas replays.
 package oracle

@@ -7,9 +7,9 @@ package progress
 import "time"
 
 const (
-	// Patience is how long a node may make no progress while another waits for it. It leaves room
-	// for a pause of 400 ms together with a few round trips between regions.
-	Patience = time.Second
+	// Timeout is how long a node may make no progress while another node waits for it. The value leaves
+	// room for a pause of 400 ms together with a few round trips between regions.
+	Timeout = time.Second
 	// Period is how often the owner of a Judge calls Look while it waits for something.
 	Period = 100 * time.Millisecond
 	// HeartbeatSlack is how much longer than its interval a broker may take for a heartbeat before the
@@ -41,5 +41,5 @@ func (j Judge) Waited(since time.Time) time.Duration {
 	return max(0, min(j.looked.Sub(since), j.looked.Sub(j.awake)))
 }
 
-// Overdue reports whether a wait that began at since had lasted for Patience at the last look.
-func (j Judge) Overdue(since time.Time) bool { return j.Waited(since) >= Patience }
+// Overdue reports whether a wait that began at since had lasted for Timeout at the last look.
+func (j Judge) Overdue(since time.Time) bool { return j.Waited(since) >= Timeout }

@@ -12,9 +12,9 @@ func TestOnlyTimeInWhichTheJudgeRanCounts(t *testing.T) {
 		pause time.Duration // of the judge, after its sixth look
 		want  time.Duration // from the start of the wait until it is overdue
 	}{
-		{name: "no pause", want: Patience},
-		{name: "a late timer", pause: 2 * Period, want: Patience},
-		{name: "a pause", pause: 5 * time.Second, want: 6*Period + 5*time.Second + Patience},
+		{name: "no pause", want: Timeout},
+		{name: "a late timer", pause: 2 * Period, want: Timeout},
+		{name: "a pause", pause: 5 * time.Second, want: 6*Period + 5*time.Second + Timeout},
 	} {
 		var j Judge
 		now := began

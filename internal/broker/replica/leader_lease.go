@@ -58,7 +58,7 @@ type leaseKeeper struct {
 const (
 	// Responses that wait for the lease are logged when their followers are behind by warnOfWaitsAfter,
 	// and then once in warnOfWaitsEvery.
-	warnOfWaitsAfter = 3 * progress.Patience
+	warnOfWaitsAfter = 3 * progress.Timeout
 	warnOfWaitsEvery = time.Minute
 )
 

@@ -184,7 +184,7 @@ func TestLeaderThatIsCutOffStopsAcknowledgingWithinASecond(t *testing.T) {
 			inLeased(t, nil, func(t *testing.T, n *leased) {
 				n.cutOff()
 				p, took := n.writeUntilOneWaits()
-				expectWithin(t, "the acknowledgements", took, 900*time.Millisecond, progress.Patience)
+				expectWithin(t, "the acknowledgements", took, 900*time.Millisecond, progress.Timeout)
 				time.Sleep(time.Second)
 				c.then(n)
 				time.Sleep(2 * lease.Period)
@@ -382,7 +382,7 @@ func TestAcksOneGoesOnWhileHalfOfTheOthersHaveNoController(t *testing.T) {
 					peers.controllers.Store(&answers{2: 2})
 				}
 				p, took := n.writeUntilOneWaits()
-				expectWithin(t, "acknowledgements without an outage", took, 0, progress.Patience)
+				expectWithin(t, "acknowledgements without an outage", took, 0, progress.Timeout)
 				time.Sleep(time.Second)
 				expect(t, "acknowledged", isDone(p.done), false)
 			})
@@ -436,7 +436,7 @@ func TestWithoutAControllerAcksOneDoesNotWaitForStoppedFollowers(t *testing.T) {
 				expect(t, "the longest wait from then on", n.longestWait(10*time.Second), 0)
 				peers.err.Store(new(errors.New("no route to host")))
 				_, took := n.writeUntilOneWaits()
-				expectWithin(t, "acknowledgements without further refusals", took, 0, progress.Patience)
+				expectWithin(t, "acknowledgements without further refusals", took, 0, progress.Timeout)
 			})
 		})
 	}

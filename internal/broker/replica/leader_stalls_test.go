@@ -142,7 +142,7 @@ func TestSilentFollowerCostsOneWaitForAllPartitions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, _, three := followed(t, 3)
 		freeze(three)
-		expectWithin(t, "the first write", n.timeWrite(0), progress.Patience, progress.Patience+2*progress.Period)
+		expectWithin(t, "the first write", n.timeWrite(0), progress.Timeout, progress.Timeout+2*progress.Period)
 		expectWithin(t, "a write to another partition", n.timeWrite(1), 0, 10*time.Millisecond)
 		expect(t, "proposals, none for the idle partition", n.proposals(), "0:[1 2]; 1:[1 2]")
 		s := n.settledStats()
@@ -189,7 +189,7 @@ func TestSlowFollowerStaysOut(t *testing.T) {
 			waited += n.timeWrite(0)
 			time.Sleep(50 * time.Millisecond)
 		}
-		expectWithin(t, "all writes together", waited, progress.Patience, 2*progress.Patience)
+		expectWithin(t, "all writes together", waited, progress.Timeout, 2*progress.Timeout)
 		expect(t, "proposals", n.proposals(), "0:[1 2]")
 	})
 }
@@ -230,7 +230,7 @@ func TestSilentFollowerOutsideTheISRStopsBlockingWrites(t *testing.T) {
 		three.pull(a0(0))
 		n.timeWrite(0)
 		three.pull(a0(1)) // it has what the leader had at its previous fetch
-		expectWithin(t, "the write", n.timeWrite(0), progress.Patience, progress.Patience+2*progress.Period)
+		expectWithin(t, "the write", n.timeWrite(0), progress.Timeout, progress.Timeout+2*progress.Period)
 		expect(t, "proposals", n.proposals(), "")
 	})
 }
@@ -343,7 +343,7 @@ func TestLeaderDoesNotBlameAFollowerForItsOwnDisk(t *testing.T) {
 		f.Caller = slowResponse{Caller: f.Caller, takes: 2 * isr.OmittedPartitionTimeout}
 		n.m.Fetch(&f.Fetch)
 		f.answer.Release()
-		time.Sleep(progress.Patience / 2)
+		time.Sleep(progress.Timeout / 2)
 		three.pull(a0(1))
 		p.wait(t)
 		expect(t, "proposals", n.proposals(), "")

@@ -36,7 +36,7 @@ type waitingAppend struct {
 
 // leastLeaseWait replaces a shorter timeout of a request that may wait for the lease. Apache Kafka ignores
 // the timeout with acks=1, so a client may send any.
-const leastLeaseWait = 5 * progress.Patience
+const leastLeaseWait = 5 * progress.Timeout
 
 // conclude has the request answered, now or when it has nothing to wait for any
 // more.

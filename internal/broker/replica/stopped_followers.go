@@ -73,7 +73,7 @@ func (s *stoppedFollowers) brokers(now time.Time) (ids []kafka.BrokerID) {
 		return nil
 	}
 	for id, at := range *refused {
-		if now.Sub(at) < progress.Patience {
+		if now.Sub(at) < progress.Timeout {
 			ids = append(ids, id)
 		}
 	}

@@ -70,9 +70,9 @@ func TestRecordsAtTheDeliveryLimitAreReported(t *testing.T) {
 	}
 	b.storeDeliveries(0, 5, 4)
 	a := b.member("a")
-	for i, verdict := range []int8{inflight.Release, inflight.Release, inflight.Reject, inflight.Release} {
+	for i, ackType := range []int8{inflight.Release, inflight.Release, inflight.Reject, inflight.Release} {
 		a.send(from(0)).want(fmt.Sprintf("0:%d-%d#5", i, i))
-		a.send(ack(kafka.Offset(i), kafka.Offset(i), verdict), onlyAcks).want("")
+		a.send(ack(kafka.Offset(i), kafka.Offset(i), ackType), onlyAcks).want("")
 	}
 	wantLine("records=1 lowestOffset=0 highestOffset=0")
 	b.pass(exhaustedLogInterval)

@@ -12,9 +12,9 @@ import (
 	"barnabas/internal/remotelog/bucket"
 )
 
-// patience is how long a job may fail before an error that can pass is logged. An election of a
-// leader is over by then.
-const patience = 10 * time.Second
+// transientErrorLogDelay is how long a job must keep failing before a transient error is logged. A leader
+// election is over by then, so the errors that it causes stay out of the log.
+const transientErrorLogDelay = 10 * time.Second
 
 // failure is the errors of a job since its last success.
 type failure struct {
@@ -66,7 +66,7 @@ func (f *failures) add(j *job, err error, began, now time.Time) {
 	j.failure.last = now
 	cause, lasting := causeOf(j, err)
 	// A job keeps its cause through errors that can pass, so that a mix of both is logged once.
-	if cause == j.failure.cause || (!lasting && (j.failure.cause != "" || now.Sub(j.failure.first) < patience)) {
+	if cause == j.failure.cause || (!lasting && (j.failure.cause != "" || now.Sub(j.failure.first) < transientErrorLogDelay)) {
 		return
 	}
 	f.release(j)

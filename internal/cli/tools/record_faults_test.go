@@ -94,7 +94,7 @@ func (c *recordCluster) startConsumers(topic string, count int, last string) (ch
 	}
 }
 
-const patientProducer = " --request-timeout-ms 30000 --timeout 5"
+const longRequestTimeout = " --request-timeout-ms 30000 --timeout 5"
 
 func TestRecordToolsUnderFaults(t *testing.T) {
 	t.Parallel()
@@ -118,7 +118,7 @@ func recordToolsSurviveARestart(c *recordCluster) {
 	retries := filepath.Join(c.t.TempDir(), "producer.properties")
 	c.must(os.WriteFile(retries, []byte("retries=1000"), 0o600))
 	input, typing := io.Pipe()
-	lines := c.start(console.Producer, input, "--topic lines"+patientProducer)
+	lines := c.start(console.Producer, input, "--topic lines"+longRequestTimeout)
 	load := c.start(perf.Producer, nil, "--topic perf --num-records 300 --throughput 300 --payload-monotonic")
 	numbers := c.start(verifiable.Producer, nil, "--topic verifiable --max-messages 300 --throughput 300 --command-config "+retries)
 	checkConsumers := c.startConsumers("perf", 300, "299")
@@ -147,14 +147,14 @@ func recordToolsUseThePartitionsWithALeader(c *recordCluster) {
 	testwait.Until(c.t, "the offsets topic", func() bool { return c.Leader("__consumer_offsets", 0) > 0 })
 	c.must(c.Node(3).Stop())
 	testwait.Until(c.t, "the loss of the leader", func() bool { return c.Leader("t", 1) < 0 })
-	c.start(console.Producer, strings.NewReader("a\n"), "--topic t"+patientProducer).expect(0)
+	c.start(console.Producer, strings.NewReader("a\n"), "--topic t"+longRequestTimeout).expect(0)
 	c.start(perf.Producer, nil, "--topic t --num-records 2 --throughput -1 --payload-monotonic").expect(0, "2 records sent")
 	c.start(verifiable.Producer, nil, "--topic t --max-messages 2 --value-prefix 7").expect(0, `"acked":2`)
 	checkConsumers := c.startConsumers("t", 5, "7.1")
 
-	impatient := filepath.Join(c.t.TempDir(), "producer.properties")
-	c.must(os.WriteFile(impatient, []byte("delivery.timeout.ms=1000\nrequest.timeout.ms=900\nlinger.ms=0"), 0o600))
-	offline := "--topic offline --command-config " + impatient
+	shortTimeoutsFile := filepath.Join(c.t.TempDir(), "producer.properties")
+	c.must(os.WriteFile(shortTimeoutsFile, []byte("delivery.timeout.ms=1000\nrequest.timeout.ms=900\nlinger.ms=0"), 0o600))
+	offline := "--topic offline --command-config " + shortTimeoutsFile
 	for _, r := range []*runningTool{
 		c.start(console.Producer, strings.NewReader("a\n"), offline),
 		c.start(perf.Producer, nil, offline+" --num-records 1 --throughput -1 --record-size 1"),
@@ -169,7 +169,7 @@ func recordToolsFollowARecreatedTopic(c *recordCluster) {
 	topic := client.NewTopic{Name: "t", Partitions: 1, ReplicationFactor: 3}
 	c.must(c.admin.CreateTopics(c.t.Context(), topic))
 	input, typing := io.Pipe()
-	lines := c.start(console.Producer, input, "--topic t"+patientProducer)
+	lines := c.start(console.Producer, input, "--topic t"+longRequestTimeout)
 	readers := []*runningTool{
 		c.start(console.Consumer, nil, "--topic t --from-beginning --max-messages 3"),
 		c.start(verifiable.Consumer, nil, "--topic t --group-id g --verbose --max-messages 3"),
@@ -192,7 +192,7 @@ func recordToolsFollowARecreatedTopic(c *recordCluster) {
 
 func recordToolsKeepToSmallLimits(c *recordCluster) {
 	c.must(c.admin.CreateTopics(c.t.Context(), client.NewTopic{Name: "t", Partitions: 1, ReplicationFactor: 3, Configs: map[string]string{"max.message.bytes": "20000"}}))
-	c.start(console.Producer, strings.NewReader(strings.Repeat(strings.Repeat("x", 100)+"\n", 1000)), "--topic t"+patientProducer).expect(0)
+	c.start(console.Producer, strings.NewReader(strings.Repeat(strings.Repeat("x", 100)+"\n", 1000)), "--topic t"+longRequestTimeout).expect(0)
 	c.start(perf.Producer, nil, "--topic t --num-records 1000 --throughput -1 --record-size 100").expect(0, "1000 records sent")
 	c.start(verifiable.Producer, nil, "--topic t --max-messages 3000").expect(0, `"acked":3000`)
 	c.start(perf.Producer, nil, "--topic t --num-records 2 --throughput -1 --record-size 30000").expect(1, "2 of 2 records were not delivered")

@@ -35,16 +35,16 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// patient is a cluster under examination.
-type patient struct {
+// examinedCluster is a cluster that a test runs the doctor against.
+type examinedCluster struct {
 	t       *testing.T
 	admin   *client.Admin
 	conn    *adminconn.Conn
 	options Options
 }
 
-func connect(t *testing.T, properties client.Properties, addresses ...string) *patient {
-	p := &patient{t: t, options: Options{SecurityProtocol: properties["security.protocol"], Observe: 100 * time.Millisecond}}
+func connect(t *testing.T, properties client.Properties, addresses ...string) *examinedCluster {
+	p := &examinedCluster{t: t, options: Options{SecurityProtocol: properties["security.protocol"], Observe: 100 * time.Millisecond}}
 	all := client.Properties{"bootstrap.servers": strings.Join(addresses, ",")}
 	maps.Copy(all, properties)
 	var err error
@@ -63,7 +63,7 @@ func lines(r *Report) (text string) {
 }
 
 // expect waits for a report that has the status and contains the texts.
-func (p *patient) expect(status Severity, texts ...string) *Report {
+func (p *examinedCluster) expect(status Severity, texts ...string) *Report {
 	p.t.Helper()
 	var r *Report
 	testwait.NoError(p.t, "a report", func() error {
@@ -145,7 +145,7 @@ func TestSecurityMismatches(t *testing.T) {
 		kafkatest.Config("sasl.enabled.mechanisms", "PLAIN"), kafkatest.Config("listener.name.plaintext.plain.sasl.jaas.config", module+`password="p" user_u="p";`),
 		kafkatest.Config("ssl.keystore.type", "PEM"), kafkatest.Config("ssl.keystore.key", string(pair.KeyPEM)), kafkatest.Config("ssl.keystore.certificate.chain", string(pair.CertPEM)),
 		kafkatest.Config("ssl.truststore.type", "PEM"), kafkatest.Config("ssl.truststore.certificates", string(authority.CertPEM)))
-	with := func(key, value string) *patient {
+	with := func(key, value string) *examinedCluster {
 		properties := client.Properties{"security.protocol": "SASL_SSL", "sasl.mechanism": "PLAIN", "sasl.jaas.config": module + `password="p";`,
 			"ssl.truststore.type": "PEM", "ssl.truststore.certificates": string(authority.CertPEM)}
 		properties[key] = value

@@ -18,7 +18,7 @@ import (
 )
 
 // joinStreamsGroup creates a streams group with one member on a single node.
-func (p *patient) joinStreamsGroup() {
+func (p *examinedCluster) joinStreamsGroup() {
 	_, err := p.admin.ListConsumerGroupOffsets(p.t.Context(), "app") // It waits for the coordinator.
 	must(p.t, err)
 	request := kmsg.NewPtrStreamsGroupHeartbeatRequest()

@@ -3,7 +3,7 @@
 //
 // Invariants:
 //
-//  1. A verdict on a setting comes from the server's own code: package config and Server.
+//  1. A finding about a setting comes from the server's own code: package config and Server.
 //  2. What could not be read is a finding of its own, so a clean report has no gaps.
 //  3. A report has no value of a sensitive key, no refused value from a config provider, and no
 //     unknown key that does not look like one.

@@ -133,7 +133,7 @@ var controllerFaults = []fault{
 		invariant: controllerDir + "/failover 2",
 		file:      controllerDir + "/failover/silence.go",
 		is:        "d.judge.Overdue(later(b.unansweredSince, d.cutOffAt))",
-		becomes:   "(d.judge.Overdue(later(b.unansweredSince, d.cutOffAt)) || PLANTED && d.now.Sub(b.unansweredSince) >= progress.Patience)",
+		becomes:   "(d.judge.Overdue(later(b.unansweredSince, d.cutOffAt)) || PLANTED && d.now.Sub(b.unansweredSince) >= progress.Timeout)",
 		test:      "TestPausedControllerJudgesNobody",
 	},
 	{

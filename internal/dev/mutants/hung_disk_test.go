@@ -11,8 +11,8 @@ var hungDiskFaults = []fault{
 	{
 		name:    "first_report_of_a_shared_stall_moves_leaders",
 		file:    "internal/kraft/controller/broker_stalled.go",
-		is:      "if a.o.Clock.Now().Sub(a.stallsChanged) < progress.Patience {",
-		becomes: "if !PLANTED && a.o.Clock.Now().Sub(a.stallsChanged) < progress.Patience {",
+		is:      "if a.o.Clock.Now().Sub(a.stallsChanged) < progress.Timeout {",
+		becomes: "if !PLANTED && a.o.Clock.Now().Sub(a.stallsChanged) < progress.Timeout {",
 		test:    "TestStallOfSharedStorageMovesNothing",
 	},
 	{
@@ -33,8 +33,8 @@ var hungDiskFaults = []fault{
 	{
 		name:    "paused_process_judges_its_disk",
 		file:    "internal/node/datadirs/hang.go",
-		is:      "h.judge.Waited(w.since) >= max(patience, atLeast)",
-		becomes: "(h.judge.Waited(w.since) >= max(patience, atLeast) || (PLANTED && now.Sub(w.since) >= patience))",
+		is:      "h.judge.Waited(w.since) >= max(timeout, atLeast)",
+		becomes: "(h.judge.Waited(w.since) >= max(timeout, atLeast) || (PLANTED && now.Sub(w.since) >= timeout))",
 		test:    "TestPausedProcessDoesNotJudgeItsDisk",
 	},
 }

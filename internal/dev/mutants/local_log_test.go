@@ -39,8 +39,8 @@ var localLogFaults = []fault{
 	{
 		name:    "revived_segment_stays_before_a_hole",
 		file:    "internal/storage/commitlog/tiered_open.go",
-		is:      "if sv.o.Clean || n <= 0 ||",
-		becomes: "if PLANTED || sv.o.Clean || n <= 0 ||",
+		is:      "if pl.o.Clean || n <= 0 ||",
+		becomes: "if PLANTED || pl.o.Clean || n <= 0 ||",
 		test:    "TestUploadedSegmentThatAPowerCutBringsBackIsRemovedAgain",
 	},
 	{

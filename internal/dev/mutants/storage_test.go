@@ -33,7 +33,7 @@ var storageFaults = []fault{
 	},
 	{
 		name:    "log_closed_with_another_batch_counts_as_closed",
-		file:    "internal/storage/commitlog/open_survey.go",
+		file:    "internal/storage/commitlog/open_plan.go",
 		is:      "case !closed.IsZero() &&",
 		becomes: "case !PLANTED && !closed.IsZero() &&",
 		test:    "TestALogCountsAsClosedOnlyIfItEndsAsItWasClosed",
@@ -42,8 +42,8 @@ var storageFaults = []fault{
 		name:      "summary_used_for_changed_files",
 		invariant: "internal/storage/commitlog 18",
 		file:      "internal/storage/commitlog/summary.go",
-		is:        "!ok || now.stamp != sv.summary.Stamp {",
-		becomes:   "!ok || (!PLANTED && now.stamp != sv.summary.Stamp) {",
+		is:        "!ok || now.stamp != pl.summary.Stamp {",
+		becomes:   "!ok || (!PLANTED && now.stamp != pl.summary.Stamp) {",
 		test:      "TestASummaryHidesNoChangeOfAFile",
 	},
 	{
@@ -125,11 +125,11 @@ var storageFaults = []fault{
 		test:      "TestACloseInStepsSummarizesWhatTheFilesHave",
 	},
 	{
-		name:    "survey_removes_garbage_at_once",
-		file:    "internal/storage/commitlog/open_survey.go",
-		is:      "sv.garbage = append(sv.garbage, name)\n",
-		becomes: "if PLANTED { _ = sv.o.Env.FS.Remove(joinPath(sv.o.Dir, name)) }\nsv.garbage = append(sv.garbage, name)\n",
-		test:    "TestOpenChangesNothingBeforeItsVerdict",
+		name:    "planner_removes_garbage_at_once",
+		file:    "internal/storage/commitlog/open_plan.go",
+		is:      "pl.garbage = append(pl.garbage, name)\n",
+		becomes: "if PLANTED { _ = pl.o.Env.FS.Remove(joinPath(pl.o.Dir, name)) }\npl.garbage = append(pl.garbage, name)\n",
+		test:    "TestOpenChangesNothingWhileItPlans",
 	},
 	{
 		name:    "full_disk_keeps_a_log_closed",

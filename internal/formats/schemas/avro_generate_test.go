@@ -8,7 +8,7 @@ import (
 )
 
 // avroPair is two related schemas, and records of the writer in Avro's JSON
-// encoding. A change to what this file generates needs new verdicts: see
+// encoding. A change to what this file generates needs new results: see
 // test/oracle/avro_test.go.
 type avroPair struct {
 	Reader, Writer string

@@ -13,7 +13,7 @@ import (
 
 var writeAvroPairs = flag.String("write-avro-pairs", "", "write the generated pairs to this file, for test/oracle, and compare nothing")
 
-// Each recorded line has the verdict of Java's SchemaCompatibility, a checksum of
+// Each recorded line has the result of Java's SchemaCompatibility, a checksum of
 // both schemas as Java prints them, and one of the records as Java encodes them.
 func TestAvroAgreesWithJava(t *testing.T) {
 	if *writeAvroPairs != "" {
@@ -27,7 +27,7 @@ func TestAvroAgreesWithJava(t *testing.T) {
 		}
 		return
 	}
-	recorded, err := os.ReadFile("testdata/avro_verdicts.txt")
+	recorded, err := os.ReadFile("testdata/avro_compatibility.txt")
 	lines := strings.Split(strings.TrimSpace(string(recorded)), "\n")
 	if compatible := strings.Count(string(recorded), "t"); err != nil || len(lines) != avroPairs || compatible < 600 || compatible > 1400 {
 		t.Fatalf("%d of %d recorded pairs are compatible (%v)", compatible, len(lines), err)

@@ -93,8 +93,8 @@ func TestAvroReferences(t *testing.T) {
 	if err != nil || narrow.Text() != text {
 		t.Fatalf("text %s, %v", narrow.Text(), err)
 	}
-	wantVerdict(t, wide, mustParse(t, schemas.Avro, resolved), "")
-	wantVerdict(t, narrow, wide, `field "home.zip": the reader's int cannot read the writer's long`)
+	wantCompatibility(t, wide, mustParse(t, schemas.Avro, resolved), "")
+	wantCompatibility(t, narrow, wide, `field "home.zip": the reader's int cannot read the writer's long`)
 	_, err = schemas.Parse(schemas.Avro, resolved, address("long"))
 	wantError(t, err, "differs from its declaration in a reference")
 }
@@ -109,9 +109,9 @@ func TestAvroReasonsNameTheField(t *testing.T) {
 		{`{'name':'u','type':['null','int']}`, `{'name':'u','type':['int','string']}`, `field "u": no branch`},
 		{`{'name':'a','aliases':['b'],'type':'int'}`, `{'name':'a','type':'int'},{'name':'b','type':'int'}`, `field "a": its name and aliases match 2`},
 	} {
-		wantVerdict(t, mustParse(t, schemas.Avro, avroRecord("R", c[0])), mustParse(t, schemas.Avro, avroRecord("R", c[1])), c[2])
+		wantCompatibility(t, mustParse(t, schemas.Avro, avroRecord("R", c[0])), mustParse(t, schemas.Avro, avroRecord("R", c[1])), c[2])
 	}
-	wantVerdict(t, mustParse(t, schemas.Avro, `"int"`), mustParse(t, schemas.JSON, `{}`), "the writer's is JSON")
+	wantCompatibility(t, mustParse(t, schemas.Avro, `"int"`), mustParse(t, schemas.JSON, `{}`), "the writer's is JSON")
 }
 
 func TestStoredAvroSchemaMayHaveABadDefault(t *testing.T) {

@@ -110,8 +110,8 @@ func TestDynamicReferencesFollowThePathToThem(t *testing.T) {
 	}
 	_, err := lists("integer").AppendFromJSON(nil, []byte(`{"n":[1],"s":[1]}`))
 	wantError(t, err, `field "s.0"`)
-	wantVerdict(t, lists("number"), lists("integer"), "")
-	wantVerdict(t, lists("integer"), lists("number"), `field "n[]"`)
+	wantCompatibility(t, lists("number"), lists("integer"), "")
+	wantCompatibility(t, lists("integer"), lists("number"), `field "n[]"`)
 
 	named := mustParse(t, schemas.JSON, js(`{'$schema':'https://json-schema.org/draft/2019-09/schema','$recursiveAnchor':true,'$ref':'tree','required':['name'],`+
 		`'$defs':{'tree':{'$id':'tree','$recursiveAnchor':true,'properties':{'child':{'$recursiveRef':'#'}}}}}`))
@@ -149,13 +149,13 @@ func TestOnlyRecordsThatReachAnUnusableKeywordAreRefused(t *testing.T) {
 		}
 		_, err := first.AppendFromJSON(nil, []byte(`{"x":"a"}`))
 		wantError(t, err, c.reason)
-		wantVerdict(t, stored(`'id':{},'x':`+c.property), first, "")
-		wantVerdict(t, first, stored(`'x':{}`), `field "x"`)
+		wantCompatibility(t, stored(`'id':{},'x':`+c.property), first, "")
+		wantCompatibility(t, first, stored(`'x':{}`), `field "x"`)
 	}
 }
 
-func TestJSONVerdictsAreConfluentsUnlessARecordBreaks(t *testing.T) {
-	for _, line := range testLines(t, "json_verdicts.txt") {
+func TestJSONCompatibilityIsConfluentsUnlessARecordBreaks(t *testing.T) {
+	for _, line := range testLines(t, "json_compatibility.txt") {
 		fields := strings.Split(line, "\t")
 		pair := schemas.Pair{Writer: mustParse(t, schemas.JSON, fields[1]), Reader: mustParse(t, schemas.JSON, fields[2])}
 		accepted := fields[0] == "true"

@@ -62,12 +62,13 @@ func TestJSONSchemaReferences(t *testing.T) {
 	wide := mustParse(t, schemas.JSON, text, references("number")...)
 	_, err := narrow.AppendFromJSON(nil, []byte(`{"user":{"id":1.5}}`))
 	wantError(t, err, `field "user.id"`)
-	wantVerdict(t, wide, narrow, "")
-	wantVerdict(t, narrow, wide, `field "user.id"`)
+	wantCompatibility(t, wide, narrow, "")
+	wantCompatibility(t, narrow, wide, `field "user.id"`)
 }
 
-// wantVerdict checks that reader reads writer, or with a reason, that it does not.
-func wantVerdict(t *testing.T, reader, writer schemas.Schema, reason string) {
+// wantCompatibility checks that reader can read writer if reason is empty. Otherwise it checks that
+// reader cannot, for that reason.
+func wantCompatibility(t *testing.T, reader, writer schemas.Schema, reason string) {
 	t.Helper()
 	got := strings.Join(reader.Incompatibilities(writer), "\n")
 	if (got == "") != (reason == "") || !strings.Contains(got, reason) {
@@ -138,7 +139,7 @@ func TestJSONSchemaEvolutions(t *testing.T) {
 	} {
 		narrow := mustParse(t, schemas.JSON, js(c.narrow))
 		wide := mustParse(t, schemas.JSON, js(c.wide))
-		wantVerdict(t, wide, narrow, "")
-		wantVerdict(t, narrow, wide, c.reason)
+		wantCompatibility(t, wide, narrow, "")
+		wantCompatibility(t, narrow, wide, c.reason)
 	}
 }

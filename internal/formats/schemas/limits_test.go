@@ -92,7 +92,7 @@ func TestBadSchemasAreRefused(t *testing.T) {
 		{schemas.JSON, js(`{'properties':{'a':{'type':'text'}}}`), `at "#/properties/a/type": unknown type "text"`},
 		{schemas.JSON, js(`{'required':true}`), "expected an array"},
 		{schemas.JSON, js(`{'$ref':'#/definitions/none'}`), "points to nothing"},
-		{schemas.JSON, js(`{'$ref':'testdata/avro_verdicts.txt'}`), "neither in the schema nor among its references"},
+		{schemas.JSON, js(`{'$ref':'testdata/avro_compatibility.txt'}`), "neither in the schema nor among its references"},
 		{schemas.JSON, js(`{'$ref':'#/definitions/d0','definitions':{` + series(5000, ",", `'d$i':{'$ref':'#/definitions/d$j'}`) + `,'d5000':{}}}`), "nested more than"},
 		{schemas.JSON, js(`{'anyOf':[` + strings.Repeat("{},", 100_000) + `{}]}`), "subschemas"},
 		{schemas.JSON, js(`{'pattern':'('}`), "not a valid regular expression"},
@@ -232,7 +232,7 @@ func TestComparisonsAreBounded(t *testing.T) {
 		{schemas.JSON, doublingRefs("anyOf", `{'type':'number'}`), doublingRefs("anyOf", `{'type':'integer'}`), "too complex"},
 	} {
 		bounded(t, fmt.Sprint(c.typ, i), func(t *testing.T) {
-			wantVerdict(t, mustParse(t, c.typ, c.reader), mustParse(t, c.typ, c.writer), c.want)
+			wantCompatibility(t, mustParse(t, c.typ, c.reader), mustParse(t, c.typ, c.writer), c.want)
 		})
 	}
 }

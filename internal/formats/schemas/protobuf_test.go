@@ -266,9 +266,9 @@ func TestProtobufEvolutions(t *testing.T) {
 		{`oneof o { int32 a = 1; }`, `oneof o { int32 a = 1; int32 b = 2; }`, `field "M.b" (number 2): the reader lacks this member`},
 		{`optional int32 a = 1; optional int32 b = 2;`, `oneof o { int32 a = 1; int32 b = 2; }`, ""},
 	} {
-		wantVerdict(t, parse(c.reader), parse(c.writer), c.reason)
+		wantCompatibility(t, parse(c.reader), parse(c.writer), c.reason)
 	}
-	wantVerdict(t, mustParse(t, schemas.Protobuf, `package a;`), mustParse(t, schemas.Protobuf, `package b;`), "package")
+	wantCompatibility(t, mustParse(t, schemas.Protobuf, `package a;`), mustParse(t, schemas.Protobuf, `package b;`), "package")
 }
 
 func TestProtobufReferences(t *testing.T) {
@@ -284,6 +284,6 @@ func TestProtobufReferences(t *testing.T) {
 	if s.Name() != "app.User" {
 		t.Errorf("name %q", s.Name())
 	}
-	wantVerdict(t, parse(place("int64")), s, "")
-	wantVerdict(t, parse(place("string")), s, `field "geo.Place.zip"`)
+	wantCompatibility(t, parse(place("int64")), s, "")
+	wantCompatibility(t, parse(place("string")), s, `field "geo.Place.zip"`)
 }

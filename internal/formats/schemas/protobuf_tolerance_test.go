@@ -64,7 +64,7 @@ func TestProtobufAcceptsWhatConfluentAccepts(t *testing.T) {
 		if c.json != "" {
 			wantPayload(t, s, c.json, c.payload)
 		}
-		wantVerdict(t, mustParse(t, schemas.Protobuf, s.Normalized()), s, "")
+		wantCompatibility(t, mustParse(t, schemas.Protobuf, s.Normalized()), s, "")
 	}
 }
 
@@ -88,7 +88,7 @@ func TestProtobufFaultsAreToleratedOnlyInStoredSchemas(t *testing.T) {
 			t.Fatalf("%s: %v", body, err)
 		}
 		wantPayload(t, stored, `{"id":7}`, "000807")
-		wantVerdict(t, mustParse(t, schemas.Protobuf, `syntax = "proto3"; message M { string id = 1; message N {} }`), stored, `field "M.id"`)
+		wantCompatibility(t, mustParse(t, schemas.Protobuf, `syntax = "proto3"; message M { string id = 1; message N {} }`), stored, `field "M.id"`)
 	}
 	for _, text := range []string{`syntax = "proto2"; message M { int32 a = 1; }`, `syntax = "proto3"; message M { required int32 a = 1; }`, `syntax = "proto4";`} {
 		if _, err := schemas.ParseStored(schemas.Protobuf, text, nil); err == nil {

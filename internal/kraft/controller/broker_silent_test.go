@@ -15,8 +15,8 @@ import (
 // interval is the default of broker.heartbeat.interval.ms.
 const interval = 2 * time.Second
 
-// untilSilent is enough for a broker to be declared silent, counted from the last heartbeat.
-const untilSilent = interval + progress.Patience + progress.Period
+// untilSilent is long enough for a silent broker to count as failed, measured from the last heartbeat.
+const untilSilent = interval + progress.Timeout + progress.Period
 
 func (w *watched) freeze(broker int) { w.frozen[address(broker)] = nil }
 
@@ -74,7 +74,7 @@ func TestFrozenBrokerIsFencedEachTimeAndReturnsWhenSteady(t *testing.T) {
 	for freezes := range int64(3) {
 		w.beat(2)
 		w.freeze(2)
-		w.pass(interval + progress.Patience - progress.Period)
+		w.pass(interval + progress.Timeout - progress.Period)
 		w.wantFenced()
 		w.pass(2 * progress.Period)
 		w.wantFenced(2)
@@ -95,7 +95,7 @@ func TestUnreachableHostCountsAsSilent(t *testing.T) {
 	w := newWatched(t, map[string]failover.Result{})
 	w.results[address(2)] = failover.Inconclusive
 	w.disconnect(2)
-	w.pass(interval + progress.Patience - progress.Period) // the lease of its last heartbeat
+	w.pass(interval + progress.Timeout - progress.Period) // the lease of its last heartbeat
 	w.wantFenced()
 	w.pass(2 * progress.Period)
 	w.wantFenced(2)
@@ -255,7 +255,7 @@ func TestNewControllerProbesABrokerThatItHasNotHeard(t *testing.T) {
 	w := newWatched(t, map[string]failover.Result{})
 	w.freeze(2)
 	w.lead()
-	w.pass(progress.Patience + progress.Period)
+	w.pass(progress.Timeout + progress.Period)
 	w.wantFenced(2)
 }
 

@@ -31,7 +31,7 @@ func (a *active) isStalled(id kafka.BrokerID) bool {
 // and the caller then fences the broker.
 //
 // Brokers on one storage system stall and recover within a moment of each other, and none can replace
-// another. So nothing moves until the set of stalled brokers has been the same for progress.Patience.
+// another. So nothing moves until the same brokers have been reporting for progress.Timeout.
 //
 // After the first move, later heartbeats only move the partitions that the broker leads. A follower on one of its
 // healthy disks may rejoin its ISR, and would otherwise be removed again with every heartbeat.
@@ -40,7 +40,7 @@ func (a *active) replaceStalled(b *image.Broker) ([]metarec.Message, *stall) {
 		return nil, &stall{epoch: b.Epoch}
 	}
 	s := a.stalls[b.ID]
-	if a.o.Clock.Now().Sub(a.stallsChanged) < progress.Patience {
+	if a.o.Clock.Now().Sub(a.stallsChanged) < progress.Timeout {
 		return nil, &s
 	}
 	records, needed := a.replaceWherePossible(b.ID, failover.Silent, nil)

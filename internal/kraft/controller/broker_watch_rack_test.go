@@ -140,14 +140,14 @@ func TestSilentRackFailsOver(t *testing.T) {
 			r := newRacked(t)
 			r.pass(offset)
 			r.silence(firstRack)
-			r.pass(interval + progress.HeartbeatSlack + progress.Patience + 2*progress.Period)
+			r.pass(interval + progress.HeartbeatSlack + progress.Timeout + 2*progress.Period)
 			r.wantFirstRackReplaced()
 		}
 	})
 	t.Run("the active controller is in it", func(t *testing.T) {
 		r := newRacked(t)
 		r.replaceController(func() { r.silence(firstRack) }, 2*time.Second)
-		r.pass(progress.Patience + progress.Period)
+		r.pass(progress.Timeout + progress.Period)
 		r.wantFirstRackReplaced()
 	})
 }
@@ -171,7 +171,7 @@ func TestControllerThatIsCutOffMovesNothing(t *testing.T) {
 			r.pass(cut + 200*time.Millisecond)
 			// The connections do not recover in the same instant.
 			r.restore(allBrokers[4:])
-			if cut > progress.Patience {
+			if cut > progress.Timeout {
 				r.pass(700 * time.Millisecond)
 			}
 			r.restore(firstRack)

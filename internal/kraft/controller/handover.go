@@ -22,7 +22,7 @@ import (
 
 const (
 	// handoverLimit is how long an operation waits for handovers before it goes ahead without them.
-	handoverLimit = progress.HandoverLimit + progress.Patience/2
+	handoverLimit = progress.HandoverLimit + progress.Timeout/2
 	// maxPostponed bounds the operations that wait. Further ones go ahead at once.
 	maxPostponed = 1024
 )

@@ -14,7 +14,7 @@ import (
 )
 
 // probeTimeout bounds one probe. It decides nothing: package failover judges how long probes were unanswered.
-const probeTimeout = 2 * progress.Patience
+const probeTimeout = 2 * progress.Timeout
 
 // Prober asks brokers for a sign of life, for fast failover.
 type Prober interface {

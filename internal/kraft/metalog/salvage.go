@@ -82,7 +82,7 @@ func (l *Log) salvage(election storedElection) error {
 }
 
 // judgeMissingSegments handles a controller that has run before and has no segments. Recovery of
-// the log removes deleted segments and creates an empty one, so the verdict is made durable first.
+// the log removes deleted segments and creates an empty one, so the loss is recorded durably first.
 func (s *salvage) judgeMissingSegments() error {
 	l := s.l
 	switch {

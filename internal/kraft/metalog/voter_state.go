@@ -80,7 +80,7 @@ func (v *VoterState) Persist(s raft.ElectionState, members raft.Membership) erro
 }
 
 func (v *VoterState) readRecovery() error {
-	verdict, _, err := logdir.Restore(v.opts.FS, v.RecoveryPath(), parseRestrictions)
+	status, _, err := logdir.Restore(v.opts.FS, v.RecoveryPath(), parseRestrictions)
 	if err != nil {
 		return err
 	}
@@ -92,7 +92,7 @@ func (v *VoterState) readRecovery() error {
 		return err
 	}
 	invalid := json.Unmarshal(text, &v.recovery)
-	if invalid != nil || verdict == logdir.Damaged {
+	if invalid != nil || status == logdir.Damaged {
 		v.forgetState(recoveryFileName + " is damaged")
 	}
 	v.recoveryOnDisk = true
@@ -137,11 +137,11 @@ type storedElection struct {
 // of an old backup, and then the log too lacks records that the node has acknowledged.
 func (v *VoterState) loadElection() (storedElection, error) {
 	e := storedElection{state: raft.ElectionState{Epoch: kafka.NoLeaderEpoch}, sealedEpoch: kafka.NoLeaderEpoch}
-	verdict, sealed, err := logdir.Restore(v.opts.FS, v.electionPath(), parseElection)
+	status, sealed, err := logdir.Restore(v.opts.FS, v.electionPath(), parseElection)
 	if err != nil {
 		return e, err
 	}
-	switch verdict {
+	switch status {
 	case logdir.Restored:
 		v.opts.repaired(KindQuorumState, v.electionPath(), "restored from its seal")
 	case logdir.Damaged:

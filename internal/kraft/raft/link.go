@@ -148,8 +148,8 @@ func (m *Machine) Receive(now time.Time, id uint64, r Response) {
 		m.receiveFetch(now, l, r)
 	case BeginEpoch, EndEpoch:
 		m.receiveAnnouncement(now, l, r)
-	case survey:
-		m.receiveSurvey(now, l, r)
+	case epochQuery:
+		m.receiveQueriedEpoch(now, l, r)
 	case APIVersions:
 		m.receiveAPIVersions(now, r)
 	case addressProbe:

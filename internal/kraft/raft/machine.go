@@ -115,7 +115,7 @@ type epochState struct {
 // find a leader.
 func New(cfg Config, election ElectionState, members Membership) (*Machine, error) {
 	m := &Machine{cfg: cfg, election: election, members: members, hw: kafka.NoOffset, leaderHW: kafka.NoOffset}
-	m.recovery = recoveryState{Recovery: cfg.Recovery, surveyed: map[kafka.BrokerID]bool{}}
+	m.recovery = recoveryState{Recovery: cfg.Recovery, epochReported: map[kafka.BrokerID]bool{}}
 	self := cfg.Self
 	listed, isListed := members.Voters.ByID(self.ID)
 	switch {

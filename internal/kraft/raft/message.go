@@ -21,7 +21,7 @@ const (
 	UpdateVoter
 	APIVersions // asks a future voter which levels of kraft.version it supports
 
-	survey       // names the link of a Fetch that only asks for a voter's epoch
+	epochQuery   // names the link of a Fetch that only asks for a voter's epoch
 	addressProbe // names the link of a BeginEpoch that checks a voter's reported address
 	joinProbe    // and of one that checks the address of a future voter
 )

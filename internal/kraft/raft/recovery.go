@@ -40,12 +40,12 @@ func (r Recovery) Restricted() bool { return r.Forgot || r.Floor != Position{} }
 // recoveryState is the volatile progress of a Recovery.
 type recoveryState struct {
 	Recovery
-	since    time.Time
-	surveyed map[kafka.BrokerID]bool // voters that have reported their epoch; only looked up
-	waited   bool                    // the survey began after every earlier candidacy had ended
-	named    bool                    // a Forgot node may fetch under its own id
-	counted  bool                    // and has sent such a fetch
-	retired  kafka.UUID              // the directory id that this process has given up
+	since         time.Time
+	epochReported map[kafka.BrokerID]bool // voters that have reported their epoch; only looked up
+	waited        bool                    // the epochs were queried after every earlier candidacy had ended
+	named         bool                    // a Forgot node may fetch under its own id
+	counted       bool                    // and has sent such a fetch
+	retired       kafka.UUID              // the directory id that this process has given up
 }
 
 // Recovery is what the node has not recovered from yet.
@@ -93,46 +93,48 @@ func (m *Machine) tickRecovery(now time.Time) {
 	switch {
 	case !r.Forgot || r.named:
 	case !m.caughtUp():
-		m.survey(now) // the voters may yet change, so its result does not count
+		m.queryEpochs(now) // the voters may yet change, so its result does not count
 	case r.Retire && m.members.KRaftVersion >= KRaftVersion1:
 		// Even a node that is no voter now: its old id could return to the voter set.
 		r.Rejoin = r.Rejoin || m.IsVoter()
 		m.emit(RenewDirectory{})
 	case m.IsVoter():
-		r.named = m.survey(now)
+		r.named = m.queryEpochs(now)
 	case m.hw > m.members.Offset: // else a new leader may undo its removal
 		r.Recovery = Recovery{Rejoin: r.Rejoin}
 	}
 }
 
-// survey asks the other voters for their epochs, and reports whether this node's epoch is
-// at least that of every election that its forgotten votes can decide. That is so when all
-// have responded. After two election timeouts those elections are over, and a response from
-// a member of every majority that includes this node is enough.
-func (m *Machine) survey(now time.Time) bool {
+// queryEpochs asks the other voters for their epochs. It reports whether this node's epoch is at least
+// that of every election that its forgotten votes can decide. That is so when all voters have responded.
+// After two election timeouts those elections are over, so the voters are asked again, and a response
+// from a member of every majority that includes this node is enough.
+func (m *Machine) queryEpochs(now time.Time) bool {
 	if r := &m.recovery; !r.waited && m.due(now, r.since.Add(2*m.cfg.ElectionTimeout)) {
 		r.waited = true
-		clear(r.surveyed)
+		clear(r.epochReported)
 	}
 	set := m.members.Voters
 	silent := 0
 	for _, v := range set {
-		if v.ID == m.cfg.Self.ID || m.recovery.surveyed[v.ID] {
+		if v.ID == m.cfg.Self.ID || m.recovery.epochReported[v.ID] {
 			continue
 		}
 		silent++
-		if l := m.ready(now, m.address(v.Endpoints), survey); l != nil {
+		if l := m.ready(now, m.address(v.Endpoints), epochQuery); l != nil {
 			m.send(now, l, v.ID, m.inquiry(Position{}))
 		}
 	}
 	return silent == 0 || (m.recovery.waited && silent+1 < set.majority())
 }
 
-func (m *Machine) receiveSurvey(now time.Time, l *link, r Response) {
+// receiveQueriedEpoch handles a response to queryEpochs. The voter counts as having reported only if it
+// has named an epoch, and this node's epoch has reached that one.
+func (m *Machine) receiveQueriedEpoch(now time.Time, l *link, r Response) {
 	m.backOff(now, l)
 	m.observe(now, r, false)
 	if r.Epoch >= 0 && r.Epoch <= m.election.Epoch {
-		m.recovery.surveyed[l.to] = true
+		m.recovery.epochReported[l.to] = true
 	}
 }
 

@@ -86,7 +86,7 @@ func (n forgetful) run(d time.Duration, highWatermark kafka.Offset, reporting ..
 			r.HighWatermark = highWatermark
 		})
 		for _, id := range reporting {
-			n.respond(survey, id, deny)
+			n.respond(epochQuery, id, deny)
 		}
 	}
 }
@@ -120,7 +120,7 @@ func TestAVoterThatForgotRecoversOnlyIfNoLaterLeaderIsPossible(t *testing.T) {
 	n.run(5*time.Second, 1, 1)
 	n.expectRecovered(false, "one of three is silent")
 	n = start(3)
-	n.respond(survey, 3, func(r *Response) { r.Epoch = kafka.NoLeaderEpoch })
+	n.respond(epochQuery, 3, func(r *Response) { r.Epoch = kafka.NoLeaderEpoch })
 	n.run(time.Second, 1, 1)
 	n.expectRecovered(false, "one of three responds without its epoch")
 

@@ -9,12 +9,14 @@ import (
 )
 
 const (
-	// writePatience is how long writes may be pending while none ends. A journal commit on a
-	// busy disk can block all writes for a second or two.
-	writePatience = 5 * time.Second
-	// syncPatience is how long syncs may be pending while no sync and no write ends. It allows for
-	// a whole segment that is synced to a slow disk after the producers have stopped.
-	syncPatience = 30 * time.Second
+	// writeHangTimeout is how long writes may be pending, with none of them ending, before the disk
+	// counts as hung. It allows for a journal commit on a busy disk, which can block all writes for a
+	// second or two.
+	writeHangTimeout = 5 * time.Second
+	// syncHangTimeout is how long syncs may be pending, with no sync and no write ending, before the disk
+	// counts as hung. It allows for a whole segment that is synced to a slow disk after the producers
+	// have stopped.
+	syncHangTimeout = 30 * time.Second
 	// recoveryTime is how long a directory that has hung must work before it counts as working,
 	// so that a disk which lets a write through now and then does not return each time.
 	recoveryTime = 5 * time.Second
@@ -54,29 +56,29 @@ func (h *hangDetector) look(now time.Time, gate *vfs.Gate, atLeast time.Duration
 	h.writes.observe(now, written, writing)
 	h.syncs.observe(now, written+synced, syncing)
 	if !h.hung {
-		overdue := func(w wait, patience time.Duration) bool {
-			return w.pending() && h.judge.Waited(w.since) >= max(patience, atLeast)
+		overdue := func(w wait, timeout time.Duration) bool {
+			return w.pending() && h.judge.Waited(w.since) >= max(timeout, atLeast)
 		}
-		h.hung = overdue(h.writes, writePatience) || overdue(h.syncs, syncPatience)
+		h.hung = overdue(h.writes, writeHangTimeout) || overdue(h.syncs, syncHangTimeout)
 		h.lastStuck = now
 		return
 	}
 	// A pause of this process is no sign that the disk works, so all time counts here.
 	stuck := func(w wait, limit time.Duration) bool { return w.pending() && now.Sub(w.since) >= limit }
-	if stuck(h.writes, progress.Patience) || stuck(h.syncs, syncPatience) {
+	if stuck(h.writes, progress.Timeout) || stuck(h.syncs, syncHangTimeout) {
 		h.lastStuck = now
 	}
 	h.hung = now.Sub(h.lastStuck) < recoveryTime
 }
 
 func (h *hangDetector) isStuck(now time.Time) bool {
-	return h.hung && now.Sub(h.lastStuck) <= progress.Patience
+	return h.hung && now.Sub(h.lastStuck) <= progress.Timeout
 }
 
 // Hung reports whether the directory's writes hung at the last LookForHangs.
 func (dir *Dir) Hung() bool { return dir.hung.Load() }
 
-// Stuck reports whether some directory is hung and has not worked for the last progress.Patience.
+// Stuck reports whether some directory is hung and has not worked for the last progress.Timeout.
 // Only the goroutine that calls LookForHangs may call it.
 func (d *Set) Stuck(now time.Time) bool {
 	return slices.ContainsFunc(d.all, func(dir *Dir) bool { return dir.detector.isStuck(now) })

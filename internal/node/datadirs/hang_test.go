@@ -21,7 +21,7 @@ func newWatchedDisk(t *testing.T) *watchedDisk {
 	return &watchedDisk{Gate: vfs.NewGate(vfs.GateLimit), t: t, now: time.Unix(1, 0)}
 }
 
-// pass lets time pass, calls the functions before each look, and checks the verdict at the end.
+// pass lets time pass, calls the functions before each look, and checks at the end whether the disk counts as hung.
 func (d *watchedDisk) pass(length time.Duration, wantHung bool, each ...func()) {
 	d.t.Helper()
 	for end := d.now.Add(length); d.now.Before(end); d.now = d.now.Add(progress.Period) {
@@ -109,7 +109,7 @@ func TestPausedProcessDoesNotJudgeItsDisk(t *testing.T) {
 	d.pass(progress.Period, true)
 }
 
-func TestLongerSessionLengthensThePatience(t *testing.T) {
+func TestLongerSessionLengthensTheHangTimeout(t *testing.T) {
 	d := newWatchedDisk(t)
 	d.atLeast = time.Minute
 	d.Begin(vfs.Writing)

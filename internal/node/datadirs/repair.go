@@ -68,12 +68,12 @@ func (d *Set) restoreFiles(dir *Dir, node kafka.BrokerID) error {
 		d.repaired(kindMetaProperties, dir, logdir.MetaFile, how)
 	}
 	for _, c := range logdir.Checkpoints() {
-		switch verdict, err := logdir.RestoreCheckpoint(dir.fs, dir.path, c); {
+		switch status, err := logdir.RestoreCheckpoint(dir.fs, dir.path, c); {
 		case err != nil:
 			return err
-		case verdict == logdir.Restored:
+		case status == logdir.Restored:
 			d.repaired(kindCheckpoint, dir, string(c), how)
-		case verdict == logdir.Damaged:
+		case status == logdir.Damaged:
 			d.repaired(kindCheckpoint, dir, string(c), "emptied; its offsets are found again from the logs")
 		}
 	}

@@ -24,8 +24,8 @@ func TestDynamicSASLKeysAreAcceptedAsInApacheKafka(t *testing.T) {
 	current := twoListeners(t, "listener.security.protocol.map=IN:PLAINTEXT,OUT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT")
 	s, _ := openTLS(t, current, true)
 	for line := range strings.Lines(string(recorded)) {
-		verdict, change, _ := strings.Cut(strings.TrimSpace(line), " ")
-		if verdict == "#" {
+		outcome, change, _ := strings.Cut(strings.TrimSpace(line), " ")
+		if outcome == "#" {
 			continue
 		}
 		key, value, _ := strings.Cut(change, "=")
@@ -36,8 +36,8 @@ func TestDynamicSASLKeysAreAcceptedAsInApacheKafka(t *testing.T) {
 		}
 		ofLogin := slices.ContainsFunc(loginKeys, func(name string) bool { return strings.HasSuffix(key, name) })
 		unread := strings.Contains(key, ".plain.sasl.kerberos.") // A key of Kerberos cannot change a login with PLAIN.
-		if want := verdict == "accepted" && (!ofLogin || unread); (err == nil) != want {
-			t.Errorf("%s, which Apache Kafka has %s: got %v", key, verdict, err)
+		if want := outcome == "accepted" && (!ofLogin || unread); (err == nil) != want {
+			t.Errorf("%s, which Apache Kafka has %s: got %v", key, outcome, err)
 		}
 	}
 }

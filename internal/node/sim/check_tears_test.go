@@ -31,7 +31,7 @@ func stoppedBroker(t *testing.T) *node {
 	n := w.nodes[0]
 	n.process.onDeath = func() {}
 	w.after(0, n.process, n.process.beginStop)
-	w.runFor(2 * stopPatience)
+	w.runFor(2 * stopTimeout)
 	return n
 }
 

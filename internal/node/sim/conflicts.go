@@ -10,8 +10,9 @@ import (
 	"barnabas/internal/storage/logdir"
 )
 
-// conflictPatience is how long the operator lets a cluster recover before looking for conflicts.
-const conflictPatience = 5 * time.Second
+// conflictCheckDelay is how long the simulated operator lets a cluster recover by itself before looking
+// for partitions whose logs conflict.
+const conflictCheckDelay = 5 * time.Second
 
 // awaitWithOperator is await with an operator who ends the waits of partitions whose logs conflict.
 // The time starts again after each of them.
@@ -21,7 +22,7 @@ func (w *world) awaitWithOperator(failure string, missing func() string) {
 		waiting := -1
 		w.await(failure, func() string {
 			what := missing()
-			if what != "" && w.elapsed-since >= conflictPatience {
+			if what != "" && w.elapsed-since >= conflictCheckDelay {
 				waiting = slices.IndexFunc(w.allPartitions(), w.waitsForOperator)
 			}
 			if waiting >= 0 {

@@ -50,7 +50,7 @@ func healthyWorld(do func(w *world)) (w *world, v *Violation) {
 	}()
 	w.formCluster()
 	w.startProducers()
-	w.runFor(conflictPatience)
+	w.runFor(conflictCheckDelay)
 	do(w)
 	return w, nil
 }
@@ -58,7 +58,7 @@ func healthyWorld(do func(w *world)) (w *world, v *Violation) {
 func TestAReportOfALossThatDidNotHappenIsAViolation(t *testing.T) {
 	_, v := healthyWorld(func(w *world) {
 		w.nodes[0].process.log.Error("committed records are lost", "partition", "records-0")
-		w.runFor(conflictPatience)
+		w.runFor(conflictCheckDelay)
 	})
 	if v == nil || v.Invariant != LossesAreReal {
 		t.Errorf("the violation is %v", v)

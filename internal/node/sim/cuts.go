@@ -27,7 +27,7 @@ func linksBetween(n *node, others []*node, direction Direction) (links []link) {
 
 // cutOneSide cuts a broker off from one kind of node, or from all. Clients still reach it.
 func (w *world) cutOneSide() {
-	n := w.patient()
+	n := w.drawNodeToImpair()
 	if !n.isBroker {
 		return
 	}

@@ -153,7 +153,7 @@ func (w *world) askLeader(number int, req kmsg.Request) (resp kmsg.Response) {
 func (w *world) readCommitted() {
 	for number, h := range w.records.partitions {
 		unread := h.committed[:h.committed.search(w.readableEnd(number))]
-		for end := w.elapsed + patience; len(unread) > 0; {
+		for end := w.elapsed + convergenceTimeout; len(unread) > 0; {
 			read, outcome := w.fetchFromLeader(number, unread[0].base)
 			read = read[:min(len(read), len(unread))]
 			if !slices.Equal(read, unread[:len(read)]) {
@@ -164,7 +164,7 @@ func (w *world) readCommitted() {
 				continue
 			}
 			if w.elapsed >= end {
-				w.fail(Readable, "%s: offset %d cannot be read within %s: %s", h.name, unread[0].base, patience, outcome)
+				w.fail(Readable, "%s: offset %d cannot be read within %s: %s", h.name, unread[0].base, convergenceTimeout, outcome)
 			}
 			w.runFor(200 * time.Millisecond)
 		}

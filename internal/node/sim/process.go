@@ -23,8 +23,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// stopPatience bounds each of the two waits of a clean stop.
-const stopPatience = 3 * time.Second
+// stopTimeout bounds each of the two waits of a clean stop: for the broker's controlled shutdown, and for
+// the controller's handover of the quorum.
+const stopTimeout = 3 * time.Second
 
 // process is one run of a node's server, wired as in package node.
 type process struct {
@@ -319,7 +320,7 @@ func (p *process) exit() {
 func (p *process) beginStop() {
 	p.stopping = true
 	if b := p.broker; b != nil && b.member != nil {
-		b.member.Shutdown(p.Now().Add(stopPatience))
+		b.member.Shutdown(p.Now().Add(stopTimeout))
 	}
 }
 
@@ -333,8 +334,8 @@ func (p *process) continueStop() {
 			b.stopServing()
 		}
 		p.handedOver = p.quorum.BeginShutdown()
-		p.stopBy = p.w.elapsed + stopPatience
-		p.w.after(stopPatience, p, func() {})
+		p.stopBy = p.w.elapsed + stopTimeout
+		p.w.after(stopTimeout, p, func() {})
 	}
 	if p.isController && !chans.IsClosed(p.handedOver) && p.w.elapsed < p.stopBy {
 		return

@@ -12,8 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// patience is how long a cluster without faults may take to reach a state.
-const patience = 30 * time.Second
+// convergenceTimeout is how long a cluster without faults may take to reach an expected state before the
+// run fails.
+const convergenceTimeout = 30 * time.Second
 
 // await runs the cluster until missing returns "".
 func (w *world) await(failure string, missing func() string) {
@@ -22,14 +23,14 @@ func (w *world) await(failure string, missing func() string) {
 
 // awaitInvariant is await for a state that another invariant promises.
 func (w *world) awaitInvariant(promise Invariant, failure string, missing func() string) {
-	for end := w.elapsed + patience; ; {
+	for end := w.elapsed + convergenceTimeout; ; {
 		w.runFor(100 * time.Millisecond)
 		what := missing()
 		if what == "" {
 			return
 		}
 		if w.elapsed >= end {
-			w.fail(promise, "%s within %s: %s", failure, patience, what)
+			w.fail(promise, "%s within %s: %s", failure, convergenceTimeout, what)
 		}
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"barnabas/internal/protocol/kafka"
 )
 
-// topicPatience is how long a broker waits for the metadata topic.
-const topicPatience = time.Second
+// remoteTopicTimeout is how long a broker waits for the metadata topic.
+const remoteTopicTimeout = time.Second
 
 // remoteTopic is a broker's client of the metadata topic. It implements task.Topic.
 type remoteTopic struct {
@@ -54,7 +54,7 @@ func (t *remoteTopic) applyRecords() {
 // await lets the running coroutine wait for a condition.
 func (t *remoteTopic) await(ctx context.Context, done func() bool) error {
 	w := t.p.w
-	deadline := w.elapsed + topicPatience
+	deadline := w.elapsed + remoteTopicTimeout
 	for pause := 4 * time.Millisecond; ; pause = min(2*pause, 100*time.Millisecond) {
 		w.sleep(pause)
 		switch {

@@ -358,7 +358,7 @@ func NewLastingScenario(seed uint64) Scenario {
 		l.Retention = 10 * shortRetention
 	case 6:
 		l.Fault = RemovedFiles
-		l.Duration = patience
+		l.Duration = convergenceTimeout
 	case 7:
 		l.Fault = HungDisk
 	}

@@ -27,8 +27,9 @@ func (w *world) illness() time.Duration {
 	return time.Second + w.upTo(pick(w.random, 2*time.Second, 6*time.Second, 12*time.Second))
 }
 
-// patient draws a node, and prefers the last member of an ISR, about which a wrong guess costs most.
-func (w *world) patient() *node {
+// drawNodeToImpair picks a random node for a fault. It prefers the last member of an ISR, because wrongly
+// taking that node for failed costs the most.
+func (w *world) drawNodeToImpair() *node {
 	if p := w.metadata.partition(w.random.IntN(w.Partitions)); len(p.ISR) == 1 && w.random.IntN(2) == 0 {
 		return w.nodes[p.ISR[0]-1]
 	}
@@ -53,7 +54,7 @@ func (n *node) pauseFor(d time.Duration) bool {
 
 // slowDown lets a node run only for a burst every few seconds.
 func (w *world) slowDown() {
-	w.slowDownFor(w.patient(), time.Second+w.upTo(2*time.Second), 2*w.illness())
+	w.slowDownFor(w.drawNodeToImpair(), time.Second+w.upTo(2*time.Second), 2*w.illness())
 }
 
 // slowDownFor lets a node run for a burst in each period, during d.
@@ -71,7 +72,7 @@ func (w *world) slowDownFor(n *node, period, d time.Duration) {
 
 // stopProcess suspends a process, whose kernel still accepts connections.
 func (w *world) stopProcess() {
-	n := w.patient()
+	n := w.drawNodeToImpair()
 	d := w.illness()
 	if n.pauseFor(d) {
 		w.note("suspended node", n.id, d)
@@ -80,7 +81,7 @@ func (w *world) stopProcess() {
 
 // dropPackets cuts a running node off from all nodes and clients. Nothing is refused.
 func (w *world) dropPackets() {
-	n := w.patient()
+	n := w.drawNodeToImpair()
 	links := bothWays(n.id, clientID)
 	for _, other := range w.nodes {
 		links = append(links, bothWays(n.id, other.id)...)
@@ -91,7 +92,7 @@ func (w *world) dropPackets() {
 
 // hideFromController makes the active controller suspect a broker that still serves its clients and followers.
 func (w *world) hideFromController() {
-	n := w.patient()
+	n := w.drawNodeToImpair()
 	w.note("hidden from the controller", n.id)
 	w.cutFor(2*time.Second+w.illness(), bothWays(n.id, w.metadata.latestLeader.id)...)
 }
@@ -112,7 +113,7 @@ func (w *world) hideFromLeader() {
 
 // stallDisk lets a broker's disk hang for some seconds.
 func (w *world) stallDisk() {
-	p := w.patient().process
+	p := w.drawNodeToImpair().process
 	if p == nil || p.broker == nil || p.broker.hung {
 		return
 	}

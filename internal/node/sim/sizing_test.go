@@ -248,7 +248,7 @@ func (c *sizedCluster) failBroker(n *node) time.Duration {
 		return other.process != nil && !other.process.broker.image.Cluster.Broker(n.id).Fenced
 	}) {
 		c.runFor(time.Millisecond)
-		if c.elapsed-began > patience {
+		if c.elapsed-began > convergenceTimeout {
 			c.t.Fatalf("broker %d is not fenced", n.id)
 		}
 	}

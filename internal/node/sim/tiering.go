@@ -80,7 +80,7 @@ func (h *hostedJobs) wake() {
 
 // Hosted implements remotelog.Observer.
 func (t *tiering) Hosted(id kafka.TopicIDPartition, r remotelog.Replica) {
-	rounds := t.worker.Host(id, impatientReplica{Replica: r})
+	rounds := t.worker.Host(id, shortKeepReplica{Replica: r})
 	if t.hosted[id.Partition] == nil {
 		name := id.TopicPartition().String()
 		t.hosted[id.Partition] = &hostedJobs{
@@ -158,10 +158,10 @@ func (t *tiering) newest(id kafka.TopicIDPartition) (c remotelog.Checkpoint, log
 	return c, logStart, err
 }
 
-// impatientReplica is a replica whose policy has keepReplaced.
-type impatientReplica struct{ remotelog.Replica }
+// shortKeepReplica wraps a replica so that its policy keeps replaced segments only for keepReplaced.
+type shortKeepReplica struct{ remotelog.Replica }
 
-func (r impatientReplica) View() (remotelog.View, error) {
+func (r shortKeepReplica) View() (remotelog.View, error) {
 	v, err := r.Replica.View()
 	v.Policy.KeepReplaced = keepReplaced
 	return v, err

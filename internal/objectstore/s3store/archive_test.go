@@ -199,7 +199,7 @@ func TestOnlyStreamedUploadsMayLackAChecksum(t *testing.T) {
 	}
 }
 
-func impatient(c objectstore.S3Config) objectstore.S3Config {
+func withShortStallTimeout(c objectstore.S3Config) objectstore.S3Config {
 	c.StallTimeout = 30 * time.Millisecond
 	c.Attempts = 1
 	return c
@@ -207,7 +207,7 @@ func impatient(c objectstore.S3Config) objectstore.S3Config {
 
 func TestHangingStoreEndsEveryRequest(t *testing.T) {
 	server := s3test.Start(t)
-	store := open(t, impatient(server.Config()))
+	store := open(t, withShortStallTimeout(server.Config()))
 	ctx, cancel := context.WithTimeout(t.Context(), testwait.Limit)
 	defer cancel()
 	server.Intercept(func(w http.ResponseWriter, r *http.Request, _ http.HandlerFunc) {
@@ -231,7 +231,7 @@ func TestHangingStoreEndsEveryRequest(t *testing.T) {
 }
 
 func TestSlowCallerIsNoHangingStore(t *testing.T) {
-	config := impatient(s3test.Start(t).Config())
+	config := withShortStallTimeout(s3test.Start(t).Config())
 	config.StallTimeout = 250 * time.Millisecond
 	config.Attempts = 20 // The machine may be busy.
 	store := open(t, config)

@@ -63,11 +63,11 @@ func Refused(err error) bool { return errors.Is(err, syscall.ECONNREFUSED) }
 // request after an error, or when the responses suggest that the connection leads to another
 // node. Concurrent calls are served one at a time.
 type Client struct {
-	address  string
-	options  Options
-	patience time.Duration   // failurePatience, except in tests
-	closed   context.Context // ended by Close
-	close    context.CancelFunc
+	address     string
+	options     Options
+	redialAfter time.Duration   // defaultRedialAfter, except in tests
+	closed      context.Context // ended by Close
+	close       context.CancelFunc
 
 	turn chan struct{} // holds a token while a request is in flight
 
@@ -95,7 +95,7 @@ func NewClient(address string, o Options) *Client {
 		o.MaxResponseBytes = defaultMaxResponseBytes
 	}
 	c := &Client{
-		address: address, options: o, patience: failurePatience, turn: make(chan struct{}, 1),
+		address: address, options: o, redialAfter: defaultRedialAfter, turn: make(chan struct{}, 1),
 		formatter: kmsg.NewRequestFormatter(kmsg.FormatterClientID(o.ClientID)),
 	}
 	c.closed, c.close = context.WithCancel(context.Background())

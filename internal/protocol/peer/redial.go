@@ -9,11 +9,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// failurePatience is how long a connection is kept after a failed request if none succeeds
-// (invariant 6). Suppose that nodes restart on each other's addresses while DNS is stale: a
+// defaultRedialAfter is how long a connection is kept after a failed request, unless a later request
+// succeeds (invariant 6). Suppose that nodes restart on each other's addresses while DNS is stale: a
 // follower's connection to "kafka-1" then leads to broker 2, which only ever responds with
 // NOT_LEADER_OR_FOLLOWER. The right node gives that response too, but briefly, after an election.
-const failurePatience = 3 * time.Second
+const defaultRedialAfter = 3 * time.Second
 
 // outcome is what a response shows about the node at the other end. Among the parts of one
 // response, the highest value counts.
@@ -34,7 +34,7 @@ func (c *Client) noteOutcome(resp kmsg.Response) {
 	case o == succeeded:
 		c.redialAt = time.Time{}
 	case o == failed && c.redialAt.IsZero():
-		c.redialAt = time.Now().Add(c.patience)
+		c.redialAt = time.Now().Add(c.redialAfter)
 	}
 }
 

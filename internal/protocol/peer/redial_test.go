@@ -33,21 +33,21 @@ func respondWithID(r *kmsg.BrokerHeartbeatRequest) *kmsg.BrokerHeartbeatResponse
 
 func TestAConnectionToAnotherNodeIsDialedAgain(t *testing.T) {
 	for name, c := range map[string]struct {
-		codes    []kafka.ErrorCode
-		patience time.Duration
-		dials    int
+		codes       []kafka.ErrorCode
+		redialAfter time.Duration
+		dials       int
 	}{
-		"successes":                    {[]kafka.ErrorCode{kafka.ErrNone, kafka.ErrNone}, 0, 1},
-		"failures for a moment":        {[]kafka.ErrorCode{kafka.ErrNotController, kafka.ErrNotController}, time.Hour, 1},
-		"failures beyond the patience": {[]kafka.ErrorCode{kafka.ErrNotController, kafka.ErrNone}, 0, 2},
-		"another voter":                {[]kafka.ErrorCode{kafka.ErrInvalidVoterKey}, time.Hour, 2},
-		"another cluster":              {[]kafka.ErrorCode{kafka.ErrInconsistentClusterID}, time.Hour, 2},
+		"successes":                   {[]kafka.ErrorCode{kafka.ErrNone, kafka.ErrNone}, 0, 1},
+		"failures for a moment":       {[]kafka.ErrorCode{kafka.ErrNotController, kafka.ErrNotController}, time.Hour, 1},
+		"failures beyond redialAfter": {[]kafka.ErrorCode{kafka.ErrNotController, kafka.ErrNone}, 0, 2},
+		"another voter":               {[]kafka.ErrorCode{kafka.ErrInvalidVoterKey}, time.Hour, 2},
+		"another cluster":             {[]kafka.ErrorCode{kafka.ErrInconsistentClusterID}, time.Hour, 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dns := &staleName{stale: startNode(t, respondWithID), right: startNode(t, echo)}
 			client := NewClient("node-1:9093", Options{Dial: dns.dial})
 			defer client.Close()
-			client.patience = c.patience
+			client.redialAfter = c.redialAfter
 			for _, code := range append(c.codes, kafka.ErrNone) {
 				if _, err := client.Do(t.Context(), beat(int32(code))); err != nil {
 					t.Fatal(err)

@@ -12,7 +12,7 @@ import (
 	"barnabas/internal/protocol/kafka"
 )
 
-// checkPlain fails if acceptPlain and walk disagree about a batch, and returns the verdict.
+// checkPlain fails if acceptPlain and walk disagree about a batch, and reports whether acceptPlain accepts it.
 func checkPlain(t *testing.T, batch Batch, o *ValidateOptions) bool {
 	t.Helper()
 	slow := &validator{opts: o, batch: batch, consecutive: true, maxTimestamp: kafka.NoTimestamp}
@@ -33,7 +33,7 @@ func TestPlainBatchesAreJudgedAsAnyOther(t *testing.T) {
 		}
 		return nil
 	}
-	verdicts := map[bool]int{}
+	counts := map[bool]int{}
 	for range 400 {
 		o := &ValidateOptions{Now: 1e12, TimestampBeforeMaxMs: 1 << 20, TimestampAfterMaxMs: 1 << 20,
 			Compacted: rng.IntN(8) == 0, TimestampType: TimestampType(rng.IntN(2))}
@@ -45,7 +45,7 @@ func TestPlainBatchesAreJudgedAsAnyOther(t *testing.T) {
 			}
 		}
 		batch := batchOf(t, BatchOptions{}, records...)
-		verdicts[checkPlain(t, batch, o)]++
+		counts[checkPlain(t, batch, o)]++
 		for range 100 { // the numbers of the first and the last record are near the ends
 			at := HeaderSize + rng.IntN(min(12, len(batch)-HeaderSize))
 			if rng.IntN(2) == 0 {
@@ -53,12 +53,12 @@ func TestPlainBatchesAreJudgedAsAnyOther(t *testing.T) {
 			}
 			old := batch[at]
 			batch[at] = []byte{0, 1, 2, 3, 0x80, 0xff, old ^ 1<<rng.IntN(8)}[rng.IntN(7)]
-			verdicts[checkPlain(t, batch, o)]++
+			counts[checkPlain(t, batch, o)]++
 			batch[at] = old
 		}
 	}
-	if verdicts[true] < 1000 || verdicts[false] < 1000 {
-		t.Errorf("the cases are one-sided: %v", verdicts)
+	if counts[true] < 1000 || counts[false] < 1000 {
+		t.Errorf("the cases are one-sided: %v", counts)
 	}
 }
 

@@ -53,7 +53,7 @@ type keySet struct {
 func openKeySet(o Options) (*keySet, error) {
 	s := &keySet{now: o.Now, log: o.Log, wake: make(chan struct{}, 1), done: make(chan struct{})}
 	location, err := url.Parse(o.Settings.Text(JWKSKey, ""))
-	var patience time.Duration
+	var retryTimeout time.Duration
 	switch {
 	case err != nil || !slices.Contains([]string{"http", "https", "file"}, location.Scheme):
 		return nil, errors.New("must be an http, https or file URL")
@@ -66,9 +66,9 @@ func openKeySet(o Options) (*keySet, error) {
 		}
 		transport := httpclient.New(httpclient.Options{TLS: secure.Client(location.Hostname()), MaxHeaderBytes: 64 << 10}).Transport
 		s.open = func(ctx context.Context) (io.ReadCloser, error) { return get(ctx, transport, location) }
-		patience = duration(o.Settings, "jwks.endpoint.retry.backoff.max.ms", 10_000, time.Millisecond)
+		retryTimeout = duration(o.Settings, "jwks.endpoint.retry.backoff.max.ms", 10_000, time.Millisecond)
 	}
-	if err := s.loadFirst(duration(o.Settings, "jwks.endpoint.retry.backoff.ms", 100, time.Millisecond), patience); err != nil {
+	if err := s.loadFirst(duration(o.Settings, "jwks.endpoint.retry.backoff.ms", 100, time.Millisecond), retryTimeout); err != nil {
 		return nil, err
 	}
 	ctx, stop := context.WithCancel(context.Background())
@@ -90,9 +90,10 @@ func get(ctx context.Context, transport http.RoundTripper, location *url.URL) (i
 	return response.Body, nil
 }
 
-// loadFirst reads the set, and retries with a doubling pause until patience has passed.
-func (s *keySet) loadFirst(pause, patience time.Duration) error {
-	deadline := time.Now().Add(patience)
+// loadFirst reads the key set. After a failure it retries with a doubling pause until retryTimeout has
+// passed, and then returns the last error. With a retryTimeout of zero it tries once.
+func (s *keySet) loadFirst(pause, retryTimeout time.Duration) error {
+	deadline := time.Now().Add(retryTimeout)
 	for pause = max(pause, time.Millisecond); ; pause *= 2 {
 		err := s.load(context.Background())
 		left := time.Until(deadline)

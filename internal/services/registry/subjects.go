@@ -39,6 +39,8 @@ type registerResponse struct {
 	catalog.Definition
 }
 
+// verdict is the response to a compatibility check. Only a verbose request gets Messages. The name of the
+// type is public: /openapi.json has it as the name of a component schema.
 type verdict struct {
 	Compatible bool     `json:"is_compatible"`
 	Messages   []string `json:"messages,omitzero"`
@@ -233,7 +235,7 @@ func (g *registry) check(r *httpd.Request) (any, error) {
 	if !r.Flag("verbose") {
 		return verdict{Compatible: len(problems) == 0}, err
 	}
-	// With verbose, Confluent's registry reports an invalid schema as a verdict.
+	// With verbose, Confluent's registry reports an invalid schema as incompatible, not as an error.
 	if failure, ok := errors.AsType[*httpd.Error](err); ok && failure.Code == catalog.CodeInvalidSchema {
 		problems = []string{failure.Message}
 		err = nil

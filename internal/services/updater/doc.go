@@ -29,7 +29,7 @@
 //  2. A pod that is not ready is replaced only if no updated pod is waiting to become ready, or if the
 //     quorum cannot have a majority without it. A bad revision therefore stops after one pod.
 //  3. A node that is in sync is not stopped while another reports that it is not. A node that is out
-//     of sync is stopped if it is the only one, or if several outdated ones stay so for lagPatience.
+//     of sync is stopped if it is the only one, or if several outdated ones stay so for outOfSyncTimeout.
 //
 // Files:
 //

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// lagPatience is how long several outdated nodes may be out of sync before one is replaced anyway.
-// The update may be what repairs them.
-const lagPatience = 5 * time.Minute
+// outOfSyncTimeout is how long the updater waits while several outdated nodes are out of sync. It then
+// replaces one of them anyway, because the update may be what repairs them.
+const outOfSyncTimeout = 5 * time.Minute
 
 // member is one of the pods that the StatefulSets should have.
 type member struct {
@@ -80,7 +80,7 @@ func nextStep(members []member) step {
 // waited is how long several have been out of sync.
 func stepAmongLagging(lagging []member, waited time.Duration) step {
 	at := slices.IndexFunc(lagging, func(m member) bool { return !m.outdated })
-	if at < 0 && (len(lagging) == 1 || waited >= lagPatience) {
+	if at < 0 && (len(lagging) == 1 || waited >= outOfSyncTimeout) {
 		return step{replace: &lagging[0]}
 	}
 	m := lagging[max(at, 0)]

@@ -209,17 +209,17 @@ func TestLaggingNodesDoNotBlockTheirRepair(t *testing.T) {
 	f.pods[2].Metadata.Labels["controller-revision-hash"] = "n"
 	advance(time.Minute)
 	f.pods[2].Status.Conditions = []condition{{Type: "Ready", Status: "True"}}
-	advance(lagPatience)
-	if got := advance(2*lagPatience - time.Second); !strings.Contains(got, "to be in sync") {
+	advance(outOfSyncTimeout)
+	if got := advance(2*outOfSyncTimeout - time.Second); !strings.Contains(got, "to be in sync") {
 		t.Errorf("before the time: %q", got)
 	}
-	if got := advance(2 * lagPatience); got != "POST v-1/eviction" {
+	if got := advance(2 * outOfSyncTimeout); got != "POST v-1/eviction" {
 		t.Errorf("after the time: %q", got)
 	}
 
 	advance = (&fakeAPI{voters: "OON", nodes: "l.l"}).start(t)
 	advance(0)
-	if got := advance(lagPatience); !strings.Contains(got, "v-2 to be in sync") {
+	if got := advance(outOfSyncTimeout); !strings.Contains(got, "v-2 to be in sync") {
 		t.Errorf("an updated node lags: %q", got)
 	}
 }

@@ -121,8 +121,8 @@
 //	epochs.go           leader epochs and their checkpoint file
 //	partitionmeta.go    partition.metadata
 //	copies.go           which of several directories of one replica to keep
-//	open.go             opening: acting on the verdict
-//	open_survey.go      opening: reading the directory, and the verdict
+//	open.go             opening: carrying out the plan
+//	open_plan.go        opening: reading the directory, and planning cleanup and recovery
 //	summary.go          what opening reads from the files of a closed log, for the owner to store
 //	owed.go             files that stay in memory while the disk is full
 //	outline.go          the range and last batch of a log that is not open

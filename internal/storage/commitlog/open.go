@@ -14,20 +14,20 @@ import (
 )
 
 // Open opens the log in o.Dir, or creates it, recovers it unless it is as a clean stop has left it,
-// and says what it did. It changes no file before the survey has given its verdict. The high
+// and says what it did. It changes no file before the planner has completed its plan. The high
 // watermark is at the local log start until the owner sets it.
 func Open(o Options) (*Log, OpenReport, error) {
-	sv, err := surveyLog(o)
-	l := &Log{env: o.Env, dir: o.Dir, segments: sv.segments, epochs: sv.epochs, snapshots: sv.snapshots, start: o.LogStart}
+	pl, err := planOpen(o)
+	l := &Log{env: o.Env, dir: o.Dir, segments: pl.segments, epochs: pl.epochs, snapshots: pl.snapshots, start: o.LogStart}
 	l.config.Store(o.Config)
-	l.summary = sv.encoded
-	l.hasLocalStart = sv.names[localStartFileName]
+	l.summary = pl.encoded
+	l.hasLocalStart = pl.names[localStartFileName]
 	if !o.TopicID.IsZero() {
 		l.unwrittenID = &unwrittenID{id: o.TopicID}
 	}
-	ld := loader{Log: l, verdict: sv.verdict, o: sv.o, report: sv.report, names: sv.names, tiered: sv.tiered, lastFile: sv.lastFile, summary: &sv.summary}
+	ld := loader{Log: l, recoveryPlan: pl.recovery, o: pl.o, report: pl.report, names: pl.names, tiered: pl.tiered, lastFile: pl.lastFile, summary: &pl.summary}
 	if err == nil {
-		err = ld.apply(sv)
+		err = ld.apply(pl)
 	}
 	if err == nil && o.Committed > 0 {
 		ld.report.Committed, err = ld.batchAt(o.Committed - 1)
@@ -48,16 +48,16 @@ func Open(o Options) (*Log, OpenReport, error) {
 	return l, ld.report, nil
 }
 
-// loader is the second phase of Open. It acts on the verdict of a survey.
+// loader is the second phase of Open. It carries out what the planner has decided.
 type loader struct {
 	*Log
-	verdict
+	recoveryPlan
 	o        Options
 	report   OpenReport
 	names    map[string]bool // files in the folder
 	tiered   *tieredOpening
 	lastFile segmentFile
-	summary  *summary // of the files as the survey found them
+	summary  *summary // of the files as the planner found them
 	progress Progress
 	learning epochLearning
 	signs    scrub.CompactionSigns // of the segments that were scanned
@@ -65,8 +65,8 @@ type loader struct {
 	endState []byte
 }
 
-func (ld *loader) apply(sv *survey) error {
-	if err := ld.cleanUp(sv); err != nil {
+func (ld *loader) apply(pl *planner) error {
+	if err := ld.cleanUp(pl); err != nil {
 		return err
 	}
 	if len(ld.names) == 0 && ld.o.LogStart == 0 {
@@ -81,7 +81,7 @@ func (ld *loader) apply(sv *survey) error {
 	if err := ld.ensureSegment(); err != nil {
 		return err
 	}
-	if err := ld.settleGaps(sv.placeholder); err != nil {
+	if err := ld.settleGaps(pl.placeholder); err != nil {
 		return err
 	}
 	for _, s := range ld.segments[:len(ld.segments)-1] {
@@ -103,35 +103,36 @@ func (ld *loader) apply(sv *survey) error {
 	return ld.finishTiered()
 }
 
-// asSurveyed reports whether the log is a closed one of which nothing had to be recovered.
-func (ld *loader) asSurveyed() bool { return ld.closed && !ld.dirty }
+// closedAndUnchanged reports whether the log was as a clean stop left it, and opening has not had to
+// change it.
+func (ld *loader) closedAndUnchanged() bool { return ld.closed && !ld.dirty }
 
 // batchAt is Snapshot.BatchAt for a log that is being opened.
 func (ld *loader) batchAt(o kafka.Offset) (record.Identity, error) {
-	if ld.asSurveyed() && ld.last.Has(o) {
+	if ld.closedAndUnchanged() && ld.last.Has(o) {
 		return ld.last, nil
 	}
 	ld.publish()
 	return ld.Snapshot().BatchAt(o)
 }
 
-// cleanUp makes the directory what the survey has planned.
-func (ld *loader) cleanUp(sv *survey) error {
-	if sv.missing {
+// cleanUp makes the directory what the planner has decided.
+func (ld *loader) cleanUp(pl *planner) error {
+	if pl.missing {
 		if err := ld.env.FS.MkdirAll(ld.dir); err != nil {
 			return err
 		}
 		return ld.env.FS.SyncDir(filepath.Dir(ld.dir))
 	}
-	for _, name := range sv.garbage {
+	for _, name := range pl.garbage {
 		if err := ld.remove(name); err != nil {
 			return err
 		}
 	}
-	if len(sv.swaps) == 0 {
+	if len(pl.swaps) == 0 {
 		return nil
 	}
-	for _, name := range sv.swaps {
+	for _, name := range pl.swaps {
 		if err := ld.env.FS.Rename(joinPath(ld.dir, name+swapSuffix), joinPath(ld.dir, name)); err != nil {
 			return err
 		}
@@ -254,7 +255,7 @@ func (ld *loader) loadProducers() error {
 // restoreSummarizedProducers takes the state at the log end from the summary's copy of that snapshot.
 // Without an intact copy it changes nothing, and rebuildProducers reads the file.
 func (ld *loader) restoreSummarizedProducers() {
-	if !ld.asSurveyed() || ld.report.NewestSnapshot != ld.end || ld.end <= ld.start {
+	if !ld.closedAndUnchanged() || ld.report.NewestSnapshot != ld.end || ld.end <= ld.start {
 		return
 	}
 	ps := &ld.producers

@@ -27,12 +27,12 @@ const maxBatchOffsets = 1 << 24
 // at 0. Retention would have recorded the new start, so the offsets below 1000 were lost. The checkpoint
 // is not enough by itself: it still has the old start just after a follower has emptied its log to begin
 // again at the leader's start.
-func (sv *survey) recordedStart() kafka.Offset {
+func (pl *planner) recordedStart() kafka.Offset {
 	switch {
-	case len(sv.epochs) > 0:
-		return max(sv.epochs[0].Start, sv.o.LogStart)
-	case !sv.names[epochFileName] && !sv.o.Clean && sv.o.RecoveryPoint == 0:
-		return sv.o.LogStart // whatever removes segments writes that file
+	case len(pl.epochs) > 0:
+		return max(pl.epochs[0].Start, pl.o.LogStart)
+	case !pl.names[epochFileName] && !pl.o.Clean && pl.o.RecoveryPoint == 0:
+		return pl.o.LogStart // whatever removes segments writes that file
 	}
 	return kafka.NoOffset
 }
@@ -40,31 +40,31 @@ func (sv *survey) recordedStart() kafka.Offset {
 // findGaps reports the gaps after sealed segments that compaction does not explain. It reads the
 // link of each one. Where a gap would be a loss, it also searches the index and reads the file's end.
 // A segment that cannot be read to its end is for a check to report.
-func (sv *survey) findGaps() {
-	if !sv.o.Replicated || len(sv.segments) == 0 {
+func (pl *planner) findGaps() {
+	if !pl.o.Replicated || len(pl.segments) == 0 {
 		return
 	}
 	report := func(v *view, from kafka.Offset) {
 		gap := missingBefore(v, from)
 		gap.Unconfirmed = true
-		sv.report.Gaps = append(sv.report.Gaps, gap)
+		pl.report.Gaps = append(pl.report.Gaps, gap)
 	}
-	if start, first := sv.recordedStart(), sv.segments[0].base; sv.tiered == nil && 0 <= start && start < first {
-		if start == sv.o.LogStart {
+	if start, first := pl.recordedStart(), pl.segments[0].base; pl.tiered == nil && 0 <= start && start < first {
+		if start == pl.o.LogStart {
 			start = max(0, start-maxBatchOffsets) // a checkpointed start can be inside a batch
 		}
-		sv.placeholder = newSegment(start)
-		v := sealedView(sv.o.Env, sv.o.Dir, sv.placeholder, first)
+		pl.placeholder = newSegment(start)
+		v := sealedView(pl.o.Env, pl.o.Dir, pl.placeholder, first)
 		report(&v, start)
 	}
-	for i := range len(sv.segments) - 1 {
-		v := sv.view(i)
-		proven := sv.showsLossIn(&v)
-		if v.end() <= sv.o.LogStart || (!proven && (sv.o.Config.Compacted || v.end() <= sv.o.Cleaned)) {
+	for i := range len(pl.segments) - 1 {
+		v := pl.view(i)
+		proven := pl.showsLossIn(&v)
+		if v.end() <= pl.o.LogStart || (!proven && (pl.o.Config.Compacted || v.end() <= pl.o.Cleaned)) {
 			continue
 		}
 		t, _ := v.tail()
-		if t.whole && v.segment.base <= t.end && t.end < v.end() && (proven || (t.end >= sv.o.Cleaned && !sv.showsCompactionAround(i))) {
+		if t.whole && v.segment.base <= t.end && t.end < v.end() && (proven || (t.end >= pl.o.Cleaned && !pl.showsCompactionAround(i))) {
 			report(&v, t.end)
 		}
 	}
@@ -77,26 +77,26 @@ func (sv *survey) findGaps() {
 //   - Segment 0 links to a segment 100. Compaction links each segment to the next one that remains.
 //   - After a clean stop, there is an index of a segment 100. Compaction removes it with the segment.
 //   - After a clean stop, the recovery point is below 200. Compaction stays below the recovery point.
-func (sv *survey) showsLossIn(v *view) bool {
+func (pl *planner) showsLossIn(v *view) bool {
 	if base, missing := v.missingSuccessor(); missing {
 		// Batches beyond the link were appended after it was written.
 		if t, _ := v.tail(); t.whole && t.end <= base {
 			return true
 		}
 	}
-	orphaned := slices.ContainsFunc(sv.orphans, func(o kafka.Offset) bool { return v.segment.base < o && o < v.end() })
-	return sv.o.Clean && (orphaned || (0 < sv.o.RecoveryPoint && sv.o.RecoveryPoint < v.end()))
+	orphaned := slices.ContainsFunc(pl.orphans, func(o kafka.Offset) bool { return v.segment.base < o && o < v.end() })
+	return pl.o.Clean && (orphaned || (0 < pl.o.RecoveryPoint && pl.o.RecoveryPoint < v.end()))
 }
 
 // showsCompactionAround reports whether the i-th segment or the next has signs of compaction. A topic
 // whose cleanup.policy was changed from compact to delete still has the cleaner's gaps, and may have no
 // cleaner's checkpoint to explain them.
-func (sv *survey) showsCompactionAround(i int) bool {
+func (pl *planner) showsCompactionAround(i int) bool {
 	var signs scrub.CompactionSigns
-	for _, v := range [...]view{sv.view(i), sv.view(i + 1)} {
+	for _, v := range [...]view{pl.view(i), pl.view(i + 1)} {
 		next := v.segment.base
 		_, err := v.headers(0, func(h *record.Header) bool {
-			signs.Visit(h, max(next, sv.o.LogStart))
+			signs.Visit(h, max(next, pl.o.LogStart))
 			next = h.NextOffset()
 			return !signs.Any()
 		})

@@ -15,13 +15,13 @@ import (
 //
 // A ".swap" file at or above the first ".cleaned" one belongs to a split that did
 // not finish, and goes as well.
-func (sv *survey) planCleanUp() error {
+func (pl *planner) planCleanUp() error {
 	firstCleaned := kafka.Offset(math.MaxInt64)
 	var cleaned, swaps []string
-	for _, name := range sv.sortedNames() {
+	for _, name := range pl.sortedNames() {
 		switch {
 		case strings.HasSuffix(name, deletedSuffix) && !strings.HasSuffix(name, raftDeletedSuffix):
-			sv.discard(name)
+			pl.discard(name)
 		case strings.HasSuffix(name, cleanedSuffix):
 			cleaned = append(cleaned, name)
 			if base, _, ok := parseName(name); ok {
@@ -33,50 +33,50 @@ func (sv *survey) planCleanUp() error {
 	}
 	for _, name := range swaps {
 		if base, _, ok := parseName(name); ok && base >= firstCleaned {
-			sv.discard(name)
+			pl.discard(name)
 		} else {
-			sv.swaps = append(sv.swaps, strings.TrimSuffix(name, swapSuffix))
+			pl.swaps = append(pl.swaps, strings.TrimSuffix(name, swapSuffix))
 		}
 	}
 	for _, name := range cleaned {
-		sv.discard(name)
+		pl.discard(name)
 	}
-	return sv.planSwaps()
+	return pl.planSwaps()
 }
 
 // planSwaps discards the segments between the first and the end of the last
 // ".swap" log, and lists the ".swap" files under their final names.
-func (sv *survey) planSwaps() error {
-	if len(sv.swaps) == 0 {
+func (pl *planner) planSwaps() error {
+	if len(pl.swaps) == 0 {
 		return nil
 	}
 	from, upTo := kafka.Offset(math.MaxInt64), kafka.Offset(math.MinInt64)
-	for _, name := range sv.swaps {
+	for _, name := range pl.swaps {
 		base, suffix, _ := parseName(name)
 		if suffix != logSuffix {
 			continue
 		}
-		end, err := sv.endOfFile(name+swapSuffix, base)
+		end, err := pl.endOfFile(name+swapSuffix, base)
 		if err != nil {
 			return err
 		}
 		from, upTo = min(from, base), max(upTo, end)
 	}
-	for _, name := range sv.sortedNames() {
+	for _, name := range pl.sortedNames() {
 		if base, _, ok := parseName(name); ok && !strings.HasSuffix(name, swapSuffix) && !strings.HasSuffix(name, CutSuffix) && base >= from && base < upTo {
-			sv.discard(name)
+			pl.discard(name)
 		}
 	}
-	for _, name := range sv.swaps {
-		delete(sv.names, name+swapSuffix)
-		sv.names[name] = true
+	for _, name := range pl.swaps {
+		delete(pl.names, name+swapSuffix)
+		pl.names[name] = true
 	}
 	return nil
 }
 
 // endOfFile is the offset behind the last batch of a log file.
-func (sv *survey) endOfFile(name string, base kafka.Offset) (end kafka.Offset, err error) {
-	f, err := sv.o.Env.FS.Open(joinPath(sv.o.Dir, name), vfs.Read)
+func (pl *planner) endOfFile(name string, base kafka.Offset) (end kafka.Offset, err error) {
+	f, err := pl.o.Env.FS.Open(joinPath(pl.o.Dir, name), vfs.Read)
 	if err != nil {
 		return base, err
 	}
@@ -85,7 +85,7 @@ func (sv *survey) endOfFile(name string, base kafka.Offset) (end kafka.Offset, e
 	if err != nil {
 		return base, err
 	}
-	sc := scanner{f: f, size: size, env: sv.o.Env}
+	sc := scanner{f: f, size: size, env: pl.o.Env}
 	defer sc.close()
 	for end = base; sc.next(); {
 		end = sc.header.NextOffset()

@@ -15,7 +15,7 @@ import (
 	"barnabas/internal/storage/scrub"
 )
 
-// recover scans the segments that the verdict names, and finds the log end. Of those before
+// recover scans the segments that the recoveryPlan names, and finds the log end. Of those before
 // them it reads only the ones whose indexes are missing or damaged.
 func (ld *loader) recover() error {
 	n := len(ld.segments)

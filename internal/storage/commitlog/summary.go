@@ -13,7 +13,7 @@ import (
 
 // Opening a closed log reads a few bytes from each of five files, and with a cold page cache each is a
 // read from the disk. A summary has those bytes and the stamps of the files, so that Open needs only their
-// inodes. It has no verdict: Open judges what it says as it would judge the files (invariant 18).
+// inodes. A summary records no conclusion: Open checks its bytes as it would check the files (invariant 18).
 
 // Summary is what Open reads from the files of a closed log, for the owner to store. The empty one is none.
 // docs/formats/checkpoints.md has the layout.
@@ -96,22 +96,22 @@ func (l *Log) summarizedFiles() summarizedFiles {
 	return summarizedFiles{env: l.env, dir: l.dir, base: l.active().base, snapshot: l.snapshots.newest(0), earlier: l.summary}
 }
 
-// summarize gives the survey a summary that describes the files, if the options ask for one.
+// summarize gives the planner a summary that describes the files, if the options ask for one.
 // Otherwise it keeps only one that has nothing but the topic id.
-func (sv *survey) summarize() error {
-	if !sv.o.Summary.describesLog() {
-		sv.encoded = sv.o.Summary
+func (pl *planner) summarize() error {
+	if !pl.o.Summary.describesLog() {
+		pl.encoded = pl.o.Summary
 	}
-	if !sv.o.Summarize || !sv.o.Clean || len(sv.segments) == 0 || len(sv.garbage)+len(sv.swaps) > 0 {
+	if !pl.o.Summarize || !pl.o.Clean || len(pl.segments) == 0 || len(pl.garbage)+len(pl.swaps) > 0 {
 		return nil
 	}
-	files := summarizedFiles{env: sv.o.Env, dir: sv.o.Dir, base: sv.segments[len(sv.segments)-1].base, snapshot: sv.report.NewestSnapshot}
-	files.earlier = sv.o.Summary
-	sv.encoded = sv.o.Summary
-	sv.summary = sv.encoded.decode()
-	if now, ok := files.stat(); !ok || now.stamp != sv.summary.Stamp {
-		sv.encoded = files.summarize()
-		sv.summary = sv.encoded.decode()
+	files := summarizedFiles{env: pl.o.Env, dir: pl.o.Dir, base: pl.segments[len(pl.segments)-1].base, snapshot: pl.report.NewestSnapshot}
+	files.earlier = pl.o.Summary
+	pl.encoded = pl.o.Summary
+	pl.summary = pl.encoded.decode()
+	if now, ok := files.stat(); !ok || now.stamp != pl.summary.Stamp {
+		pl.encoded = files.summarize()
+		pl.summary = pl.encoded.decode()
 	}
 	return nil
 }

@@ -26,29 +26,29 @@ func (ld *loader) logStart() kafka.Offset {
 	return max(ld.o.LogStart, ld.segments[0].base)
 }
 
-// surveyTiered plans the completion of an interrupted removal or restart of a tiered log, and replaces
-// Options.LogStart by what all files together show.
-func (sv *survey) surveyTiered() error {
-	if !sv.names[localStartFileName] && !sv.o.Config.Tiered && !sv.o.WasTiered {
+// planTiered plans how to complete an interrupted removal or restart of a tiered log. It also replaces
+// Options.LogStart by the log start offset that all files together show.
+func (pl *planner) planTiered() error {
+	if !pl.names[localStartFileName] && !pl.o.Config.Tiered && !pl.o.WasTiered {
 		return nil
 	}
-	recorded, err := readLocalStart(sv.o.Env.FS, sv.o.Dir)
+	recorded, err := readLocalStart(pl.o.Env.FS, pl.o.Dir)
 	if errors.Is(err, ErrBadLocalStart) {
-		sv.report.BadLocalStart = err
+		pl.report.BadLocalStart = err
 	} else if err != nil {
 		return err
 	}
-	sv.tiered = &tieredOpening{recorded: recorded}
+	pl.tiered = &tieredOpening{recorded: recorded}
 	switch {
-	case len(sv.segments) > 0:
-		sv.planRemoval(recorded)
-		sv.o.LogStart = sv.tieredStart()
-		sv.tiered.epochs = sv.remoteEpochs()
-	case recorded != nil && recorded.LocalStart >= sv.o.LogStart:
-		sv.o.LogStart = max(sv.o.LogStart, recorded.LogStart)
-		sv.tiered.epochs = recorded.history()
-		sv.tiered.restart = true
-		sv.report.BadEpochs = nil
+	case len(pl.segments) > 0:
+		pl.planRemoval(recorded)
+		pl.o.LogStart = pl.tieredStart()
+		pl.tiered.epochs = pl.remoteEpochs()
+	case recorded != nil && recorded.LocalStart >= pl.o.LogStart:
+		pl.o.LogStart = max(pl.o.LogStart, recorded.LogStart)
+		pl.tiered.epochs = recorded.history()
+		pl.tiered.restart = true
+		pl.report.BadEpochs = nil
 	}
 	return nil
 }
@@ -77,26 +77,26 @@ func (ld *loader) finishRestart() error {
 //
 // The segments stay if the epoch file has another epoch at offset 199 than was recorded. They are then of
 // another history, which Apache Kafka may have written since.
-func (sv *survey) planRemoval(at *LocalStartState) {
+func (pl *planner) planRemoval(at *LocalStartState) {
 	if at == nil {
 		return
 	}
-	n := floorSegment(sv.segments, at.LocalStart)
-	if sv.o.Clean || n <= 0 || sv.segments[n].base != at.LocalStart {
+	n := floorSegment(pl.segments, at.LocalStart)
+	if pl.o.Clean || n <= 0 || pl.segments[n].base != at.LocalStart {
 		return
 	}
 	last := at.LocalStart - 1
-	if stored := sv.epochs.at(last); at.LogStart <= last && stored >= 0 && stored != at.history().at(last) {
+	if stored := pl.epochs.at(last); at.LogStart <= last && stored >= 0 && stored != at.history().at(last) {
 		return
 	}
-	for _, s := range sv.segments[:n] {
+	for _, s := range pl.segments[:n] {
 		for _, suffix := range segmentSuffixes {
-			if name := fileName(s.base, suffix); sv.names[name] {
-				sv.discard(name)
+			if name := fileName(s.base, suffix); pl.names[name] {
+				pl.discard(name)
 			}
 		}
 	}
-	sv.segments = slices.Clone(sv.segments[n:])
+	pl.segments = slices.Clone(pl.segments[n:])
 }
 
 // tieredStart returns the highest log start that a file vouches for. Suppose that the first segment begins
@@ -108,37 +108,37 @@ func (sv *survey) planRemoval(at *LocalStartState) {
 //   - Epochs that begin at 5000 may have been rebuilt from the local batches. They count only if no other
 //     file has a log start, and then mean that the log was not tiered before.
 //   - If the epochs are lost too, the result is the checkpointed start, or 0.
-func (sv *survey) tieredStart() kafka.Offset {
-	base := sv.segments[0].base
-	hasLocalStart := sv.names[localStartFileName]
-	listed := sv.o.LogStartListed || sv.o.LogStart > 0
+func (pl *planner) tieredStart() kafka.Offset {
+	base := pl.segments[0].base
+	hasLocalStart := pl.names[localStartFileName]
+	listed := pl.o.LogStartListed || pl.o.LogStart > 0
 	switch {
-	case sv.tiered.recorded != nil:
-		return max(sv.o.LogStart, min(sv.tiered.recorded.LogStart, base))
-	case len(sv.epochs) > 0 && sv.epochs[0].Start < base && (!listed || !hasLocalStart):
-		return max(sv.o.LogStart, sv.epochs[0].Start)
-	case listed || hasLocalStart || !sv.names[epochFileName] || sv.report.BadEpochs != nil:
-		return sv.o.LogStart
+	case pl.tiered.recorded != nil:
+		return max(pl.o.LogStart, min(pl.tiered.recorded.LogStart, base))
+	case len(pl.epochs) > 0 && pl.epochs[0].Start < base && (!listed || !hasLocalStart):
+		return max(pl.o.LogStart, pl.epochs[0].Start)
+	case listed || hasLocalStart || !pl.names[epochFileName] || pl.report.BadEpochs != nil:
+		return pl.o.LogStart
 	}
 	return base // the log was not tiered when it was last open
 }
 
 // remoteEpochs returns the history of the epoch file, completed by local-start-checkpoint.
-func (sv *survey) remoteEpochs() epochs {
-	known := sv.segments[0].base
-	if len(sv.epochs) > 0 {
-		known = min(known, sv.epochs[0].Start)
+func (pl *planner) remoteEpochs() epochs {
+	known := pl.segments[0].base
+	if len(pl.epochs) > 0 {
+		known = min(known, pl.epochs[0].Start)
 	}
-	recorded := sv.tiered.recorded
+	recorded := pl.tiered.recorded
 	switch {
 	case recorded == nil:
-		return sv.epochs
-	case recorded.LocalStart == sv.segments[0].base && len(recorded.Epochs) > 0 && sv.epochs.at(recorded.LocalStart-1) < recorded.history().latest():
+		return pl.epochs
+	case recorded.LocalStart == pl.segments[0].base && len(recorded.Epochs) > 0 && pl.epochs.at(recorded.LocalStart-1) < recorded.history().latest():
 		return recorded.history() // the epoch file is lost, or an old copy
-	case known > sv.o.LogStart && known <= recorded.LocalStart:
-		return recorded.history().continuedBy(sv.epochs, known)
+	case known > pl.o.LogStart && known <= recorded.LocalStart:
+		return recorded.history().continuedBy(pl.epochs, known)
 	}
-	return sv.epochs
+	return pl.epochs
 }
 
 // restoreRemoteEpochs puts the epochs of the remote records before those that the batches show.

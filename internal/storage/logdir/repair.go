@@ -97,7 +97,7 @@ func RevokeCleanShutdown(fsys vfs.FS, dir string) (changed string, err error) {
 // never raises an offset: a higher one can delete records or vouch for records that are not
 // there. One flipped bit is undone within that rule. Other valid text is an edit or an older
 // copy, and stays. Anything else is Damaged, and the file is emptied.
-func RestoreCheckpoint(fsys vfs.FS, dir string, c Checkpoint) (Verdict, error) {
+func RestoreCheckpoint(fsys vfs.FS, dir string, c Checkpoint) (SealStatus, error) {
 	path := filepath.Join(dir, string(c))
 	f, err := readSealed(fsys, path)
 	if err != nil || !f.exists {

@@ -26,13 +26,13 @@ const (
 	maxSealedCopy  = 1024
 )
 
-// Verdict is what Restore found.
-type Verdict int8
+// SealStatus says how a file compared with its seal in Restore or RestoreCheckpoint.
+type SealStatus int8
 
-// The verdicts.
+// These are the values of SealStatus.
 const (
 	// Unchanged: the file is missing or is to be used as it is.
-	Unchanged Verdict = iota
+	Unchanged SealStatus = iota
 	// Restored: the file had a flipped bit and was rewritten.
 	Restored
 	// Damaged: the file does not match its seal and must not be used as it is.
@@ -144,10 +144,10 @@ func (f sealedFile) accept(fsys vfs.FS, path string) error {
 
 // Restore compares a file that must never go back in time with its seal. It undoes one flipped
 // bit if that leaves the file invalid or its value the same, which no older copy does. After any
-// other mismatch the verdict is Damaged, file and seal stay as they are, and sealed is the value
+// other mismatch the status is Damaged, file and seal stay as they are, and sealed is the value
 // in the seal, if that is known. A valid file without a seal gets one. Nobody else may write the
 // file meanwhile.
-func Restore[T comparable](fsys vfs.FS, path string, parse func([]byte) (T, error)) (_ Verdict, sealed *T, err error) {
+func Restore[T comparable](fsys vfs.FS, path string, parse func([]byte) (T, error)) (_ SealStatus, sealed *T, err error) {
 	f, err := readSealed(fsys, path)
 	if err != nil || !f.exists {
 		return Unchanged, nil, err

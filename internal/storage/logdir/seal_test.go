@@ -79,16 +79,16 @@ func TestALargeCheckpointIsRestoredOrEmptied(t *testing.T) {
 	}
 	for _, c := range []struct {
 		digits  string
-		want    Verdict
+		want    SealStatus
 		entries int
 	}{{"9000", Restored, 200}, {"9x00", Damaged, 0}} {
 		if err := WriteCheckpoint(fsys, dir, LogStartOffsets, offsets); err != nil {
 			t.Fatal(err)
 		}
 		overwrite(t, filepath.Join(dir, string(LogStartOffsets)), replacing("1000", c.digits))
-		verdict, err := RestoreCheckpoint(fsys, dir, LogStartOffsets)
-		if got, _ := ReadCheckpoint(fsys, dir, LogStartOffsets); err != nil || verdict != c.want || len(got) != c.entries || !covers(offsets, got) {
-			t.Errorf("%s: verdict %d, %d entries, %v", c.digits, verdict, len(got), err)
+		status, err := RestoreCheckpoint(fsys, dir, LogStartOffsets)
+		if got, _ := ReadCheckpoint(fsys, dir, LogStartOffsets); err != nil || status != c.want || len(got) != c.entries || !covers(offsets, got) {
+			t.Errorf("%s: status %d, %d entries, %v", c.digits, status, len(got), err)
 		}
 	}
 }
@@ -104,10 +104,10 @@ func TestAnOffsetThatWasEditedInPlaceStays(t *testing.T) {
 			t.Fatal(err)
 		}
 		overwrite(t, filepath.Join(dir, string(LogStartOffsets)), replacing("2000", "1000"))
-		verdict, err := RestoreCheckpoint(fsys, dir, LogStartOffsets)
+		status, err := RestoreCheckpoint(fsys, dir, LogStartOffsets)
 		got, _ := ReadCheckpoint(fsys, dir, LogStartOffsets)
-		if first := got[kafka.TopicPartition{Topic: "orders"}]; err != nil || verdict != Unchanged || first != 1000 {
-			t.Errorf("%d partitions: verdict %d, offset %d, %v", partitions, verdict, first, err)
+		if first := got[kafka.TopicPartition{Topic: "orders"}]; err != nil || status != Unchanged || first != 1000 {
+			t.Errorf("%d partitions: status %d, offset %d, %v", partitions, status, first, err)
 		}
 	}
 }
@@ -215,9 +215,9 @@ func TestAFaultyEditOfACheckpointIsNotUndone(t *testing.T) {
 	fsys, dir, _ := sealedDir(t)
 	noError(t, WriteCheckpoint(fsys, dir, LogStartOffsets, map[kafka.TopicPartition]kafka.Offset{{Topic: "t"}: 1000}))
 	overwrite(t, filepath.Join(dir, string(LogStartOffsets)), replacing("t 0 1000\n", "")) // the count stays 1
-	verdict, err := RestoreCheckpoint(fsys, dir, LogStartOffsets)
-	if got, _ := ReadCheckpoint(fsys, dir, LogStartOffsets); err != nil || verdict != Damaged || len(got) > 0 {
-		t.Errorf("verdict %d, %v, %v", verdict, got, err)
+	status, err := RestoreCheckpoint(fsys, dir, LogStartOffsets)
+	if got, _ := ReadCheckpoint(fsys, dir, LogStartOffsets); err != nil || status != Damaged || len(got) > 0 {
+		t.Errorf("status %d, %v, %v", status, got, err)
 	}
 }
 
@@ -235,18 +235,18 @@ func TestAnEditedDirectoryIDIsNeverUndone(t *testing.T) {
 
 func TestRestoreBringsBackNoOtherValue(t *testing.T) {
 	parse := func(text []byte) (int, error) { return strconv.Atoi(strings.TrimSpace(string(text))) }
-	for stored, want := range map[string]Verdict{"45\n": Unchanged, "4u\n": Restored, "45\v": Restored, "44\n": Damaged, "9\n": Damaged, "": Damaged} {
+	for stored, want := range map[string]SealStatus{"45\n": Unchanged, "4u\n": Restored, "45\v": Restored, "44\n": Damaged, "9\n": Damaged, "": Damaged} {
 		fsys, dir, _ := sealedDir(t)
 		path := filepath.Join(dir, "state")
 		noError(t, WriteSealed(fsys, path, []byte("45\n")))
 		overwrite(t, path, func([]byte) []byte { return []byte(stored) })
-		verdict, sealed, err := Restore(fsys, path, parse)
-		if err != nil || verdict != want || (want == Damaged && *sealed != 45) {
-			t.Errorf("%q: verdict %d, %v", stored, verdict, err)
+		status, sealed, err := Restore(fsys, path, parse)
+		if err != nil || status != want || (want == Damaged && *sealed != 45) {
+			t.Errorf("%q: status %d, %v", stored, status, err)
 		}
 		// A crash before the caller has acted must not hide the mismatch.
 		if again, _, err := Restore(fsys, path, parse); err != nil || (again == Damaged) != (want == Damaged) {
-			t.Errorf("%q: then verdict %d, %v", stored, again, err)
+			t.Errorf("%q: then status %d, %v", stored, again, err)
 		}
 	}
 }

@@ -97,17 +97,17 @@ func (p *HTTPProxy) Add(rule HTTPRule) (remove func() int) {
 	}
 }
 
-// httpVerdict is what the rules do to one request. The zero value forwards it.
-type httpVerdict struct {
+// httpAction is what the rules do to one request. The zero value forwards it.
+type httpAction struct {
 	fault   HTTPFault
 	removed <-chan struct{}
 	kept    float64 // the share of the body before a cut
 }
 
-func (p *HTTPProxy) judge(r *http.Request) httpVerdict {
+func (p *HTTPProxy) judge(r *http.Request) httpAction {
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil {
-		return httpVerdict{}
+		return httpAction{}
 	}
 	host := int(from.Addr().As4()[3]) - addressOffset
 	p.mu.Lock()
@@ -115,15 +115,15 @@ func (p *HTTPProxy) judge(r *http.Request) httpVerdict {
 	for _, rule := range p.rules {
 		if slices.Contains(rule.From, host) && p.rng.Float64() < rule.Share {
 			rule.requests++
-			return httpVerdict{fault: rule.Faults[p.rng.IntN(len(rule.Faults))], removed: rule.removed, kept: p.rng.Float64()}
+			return httpAction{fault: rule.Faults[p.rng.IntN(len(rule.Faults))], removed: rule.removed, kept: p.rng.Float64()}
 		}
 	}
-	return httpVerdict{}
+	return httpAction{}
 }
 
-func (v httpVerdict) hang(r *http.Request) {
+func (a httpAction) hang(r *http.Request) {
 	select {
-	case <-v.removed:
+	case <-a.removed:
 	case <-r.Context().Done():
 	}
 }
@@ -157,13 +157,13 @@ func (p *HTTPProxy) serve(w http.ResponseWriter, r *http.Request) {
 	forwarder.ServeHTTP(w, r)
 }
 
-func (v httpVerdict) disturbResponse(resp *http.Response) error {
+func (a httpAction) disturbResponse(resp *http.Response) error {
 	switch {
-	case v.fault == HangResponse:
-		v.hang(resp.Request)
-	case v.fault == CutResponse && resp.ContentLength > 0:
-		resp.Body = &cutBody{ReadCloser: resp.Body, left: int(v.kept * float64(resp.ContentLength))}
-	case v.fault == CutResponse, v.fault == DropResponse:
+	case a.fault == HangResponse:
+		a.hang(resp.Request)
+	case a.fault == CutResponse && resp.ContentLength > 0:
+		resp.Body = &cutBody{ReadCloser: resp.Body, left: int(a.kept * float64(resp.ContentLength))}
+	case a.fault == CutResponse, a.fault == DropResponse:
 		return io.ErrUnexpectedEOF
 	}
 	return nil

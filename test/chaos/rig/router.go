@@ -112,14 +112,14 @@ func (r *Router) Add(rule Rule) (remove func() int) {
 	}
 }
 
-// verdict is what the rules do to one packet.
-type verdict struct {
+// packetAction is what the rules do to one packet.
+type packetAction struct {
 	drop, reset bool
 	reject      Rejection
 	delay       time.Duration
 }
 
-func (r *Router) judge(from, to, port int) (v verdict) {
+func (r *Router) judge(from, to, port int) (v packetAction) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, rule := range r.rules {
@@ -132,7 +132,7 @@ func (r *Router) judge(from, to, port int) (v verdict) {
 		if drop || reset || rule.Reject != 0 || delay > 0 {
 			rule.packets++
 		}
-		v = verdict{drop: v.drop || drop, reset: v.reset || reset, reject: cmp.Or(v.reject, rule.Reject), delay: v.delay + delay}
+		v = packetAction{drop: v.drop || drop, reset: v.reset || reset, reject: cmp.Or(v.reject, rule.Reject), delay: v.delay + delay}
 	}
 	return v
 }

@@ -14,7 +14,7 @@
 //   - Check: one update of the Liveness, from the number of Fetch requests that each broker has sent.
 //     Checks are progress.Period (100 ms) apart.
 //   - Silent: a broker that has had no Fetch request here, new or waiting for its response, for
-//     progress.Patience (1 s).
+//     progress.Timeout (1 s).
 //   - Block: a follower blocks when the high watermark waits for it, although enough other replicas are ahead of it.
 //   - Stalled: a follower that has blocked for a second without fetching the partition, if its broker is also silent.
 //     If the broker keeps sending requests that omit the partition, that takes five seconds instead. A member of the ISR

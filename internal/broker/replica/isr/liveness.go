@@ -8,10 +8,10 @@ import (
 	"barnabas/internal/protocol/kafka"
 )
 
-// ProbationPeriod is how long a broker that has stalled must fetch without a gap of progress.Patience before its
+// ProbationPeriod is how long a broker that has stalled must fetch without a gap of progress.Timeout before its
 // probation ends. A broker that runs briefly every few seconds catches up each time, and would
 // otherwise return to the ISR only to block the next write.
-const ProbationPeriod = 5 * progress.Patience
+const ProbationPeriod = 5 * progress.Timeout
 
 // Activity counts the Fetch requests that one follower's broker has sent to this one.
 type Activity struct {
@@ -32,12 +32,12 @@ type brokerLiveness struct {
 	received uint64
 	// lastRequest is the last check that found a new Fetch request.
 	lastRequest time.Time
-	// requestingSince is the end of the last gap of progress.Patience or more between two requests.
+	// requestingSince is the end of the last gap of progress.Timeout or more between two requests.
 	requestingSince time.Time
 	// lastActive is the last check that found a new request, or one that has no response yet. In the second case the
 	// follower waits for the leader: for records, for the leader's disk, or for an append lock. That is not its fault.
 	lastActive time.Time
-	// activeSince is the end of the last gap of progress.Patience or more in which the broker was not active, or the
+	// activeSince is the end of the last gap of progress.Timeout or more in which the broker was not active, or the
 	// last start of a probation if that is later.
 	activeSince time.Time
 

@@ -77,9 +77,9 @@ func TestEarlyRemovalLeavesMinISRAndAMajority(t *testing.T) {
 
 func TestPausedLeaderJudgesNobody(t *testing.T) {
 	x := newWatched("1,2,3", 2)
-	x.run(progress.Patience/2, 2)
+	x.run(progress.Timeout/2, 2)
 	x.now = x.now.Add(10 * time.Second)
-	x.run(progress.Patience, 2)
+	x.run(progress.Timeout, 2)
 	if len(x.ISR()) != 3 {
 		t.Fatalf("the ISR is %v after the leader's own pause", x.ISR())
 	}
@@ -95,7 +95,7 @@ func TestProbationOfABrokerThatStaysSilentEnds(t *testing.T) {
 	if !x.liveness.AnyOnProbation() {
 		t.Fatal("no broker is on probation within the maximal lag")
 	}
-	x.run(2*progress.Patience, 2)
+	x.run(2*progress.Timeout, 2)
 	if x.liveness.AnyOnProbation() {
 		t.Fatal("the owner would check for ever")
 	}
@@ -103,8 +103,8 @@ func TestProbationOfABrokerThatStaysSilentEnds(t *testing.T) {
 
 func TestBrokerOnProbationJoinsOnlyASmallISR(t *testing.T) {
 	x := newWatched("1,2,3", 1)
-	x.run(2*progress.Patience, 2)
-	x.run(progress.Patience, 2, 3)
+	x.run(2*progress.Timeout, 2)
+	x.run(progress.Timeout, 2, 3)
 	if x.InSync(3) {
 		t.Fatal("the broker on probation has joined a majority")
 	}

@@ -9,7 +9,7 @@ import (
 
 // CutOffTimeout is how long a leader gets no fetch from any in-sync follower before it suspects its own network.
 // If the followers had failed instead, the controller would have removed them from the ISR by then.
-const CutOffTimeout = 5 * progress.Patience
+const CutOffTimeout = 5 * progress.Timeout
 
 // WaitsWithInSyncFollower reports whether the high watermark waits, and the ISR has a follower that could lead.
 func (l *Leader) WaitsWithInSyncFollower() bool {

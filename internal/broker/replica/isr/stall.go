@@ -9,9 +9,9 @@ import (
 )
 
 // OmittedPartitionTimeout is how long a follower may block a partition while it fetches other partitions. It is
-// longer than the progress.Patience of a silent follower, because a healthy follower leaves a partition out of its
+// longer than the progress.Timeout of a silent follower, because a healthy follower leaves a partition out of its
 // requests while it syncs that log, and for replica.fetch.backoff.ms after an error.
-const OmittedPartitionTimeout = 5 * progress.Patience
+const OmittedPartitionTimeout = 5 * progress.Timeout
 
 // Cause says how a follower has stalled.
 type Cause string
@@ -82,7 +82,7 @@ func (l *Leader) FindStalls(lv *Liveness) (stalls []Stall, needsFetchReports boo
 // often than once a second has the maximal lag to catch up. But one whose broker pauses for 1.5 s between a response
 // and its next request is silent in that pause, and stalls.
 func (f *follower) stallCause(lv *Liveness) (Cause, bool) {
-	if lv.silentFor(f.id) >= progress.Patience {
+	if lv.silentFor(f.id) >= progress.Timeout {
 		return Silent, true
 	}
 	since := later(f.blockingSince, lv.brokers[f.id].requestingSince)
@@ -120,7 +120,7 @@ func (l *Leader) blocks(f *follower, lv *Liveness) bool {
 // isResponsive reports whether the follower's broker is eligible and was active a moment ago. The limit is half of the
 // time after which a broker is silent, so that of two followers which stop almost together, neither has the other removed.
 func (f *follower) isResponsive(lv *Liveness) bool {
-	return f.eligible() && lv.silentFor(f.id) < progress.Patience/2
+	return f.eligible() && lv.silentFor(f.id) < progress.Timeout/2
 }
 
 // SetLiveness sets the Liveness that says which brokers are on probation. It is nil if none is.

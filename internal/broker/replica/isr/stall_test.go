@@ -37,7 +37,7 @@ func checkFor(lv *Liveness, d, maxLag time.Duration, senders []sender, see func(
 
 // The leader of three replicas is at offset 100, with min.insync.replicas=2.
 func TestWhichFollowerHasStalled(t *testing.T) {
-	const ms, timeout = time.Millisecond, progress.Patience
+	const ms, timeout = time.Millisecond, progress.Timeout
 	for _, c := range []struct {
 		name              string
 		end, otherEnd     kafka.Offset
@@ -101,7 +101,7 @@ func TestBrokerThatHasStalledInAnotherPartitionIsNotWaitedForAgain(t *testing.T)
 		fetchAt(l, 2, 90, 0)
 		fetchAt(l, 3, 100, 0)
 		var last *Liveness
-		checkFor(&Liveness{}, progress.Patience, maxLag, []sender{c.sends, always}, func(lv *Liveness) { last = lv })
+		checkFor(&Liveness{}, progress.Timeout, maxLag, []sender{c.sends, always}, func(lv *Liveness) { last = lv })
 		last, _ = last.StartProbation(Stall{Replica: 2, Epoch: c.epoch})
 		l.SetLiveness(last)
 		l.RemoveStalled()

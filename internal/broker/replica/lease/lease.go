@@ -28,9 +28,9 @@ const (
 	// longestGap between two looks does not count as a pause.
 	longestGap = 450 * time.Millisecond
 
-	// grace is the part of progress.Patience that the lease uses. In the rest, followers that still
+	// grace is the part of progress.Timeout that the lease uses. In the rest, followers that still
 	// reach the broker fetch the last records that it has acknowledged.
-	grace = progress.Patience - 100*time.Millisecond
+	grace = progress.Timeout - 100*time.Millisecond
 	// confirmation is how long a response shows that the broker is not cut off. A controller that is cut
 	// off together with it responds until its next idle record, for up to half a second (invariant 3).
 	confirmation = grace - 500*time.Millisecond
@@ -38,7 +38,7 @@ const (
 	renewAhead = 500 * time.Millisecond
 
 	// longestSuspension outlasts the controller's wait for a handover, and the election.
-	longestSuspension = progress.HandoverLimit + progress.Patience
+	longestSuspension = progress.HandoverLimit + progress.Timeout
 )
 
 // Lease is what a broker knows about its right to lead. A copy judges as of the same look, so the owner
@@ -112,7 +112,7 @@ func (l *Lease) Send(now time.Time) Heartbeat {
 
 // Receive takes in the response of the active controller to a heartbeat.
 //
-// The controller probes a broker only when its next heartbeat is late, and then waits for progress.Patience.
+// The controller probes a broker only when its next heartbeat is late, and then waits for progress.Timeout.
 // After a heartbeat that was late itself, it probes at once. The broker cannot see when its heartbeats arrive,
 // so it assumes the longest possible gap: from sending the one before until this response (invariant 1).
 func (l *Lease) Receive(h Heartbeat, granted bool, now time.Time) {

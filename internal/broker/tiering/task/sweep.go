@@ -73,7 +73,7 @@ func (s *Sweeper) Sweep(ctx context.Context) (time.Time, error) {
 	if err := s.shard.Loss(); err != nil {
 		return time.Time{}, err
 	}
-	work := s.survey()
+	work := s.findImageWork()
 	if err := s.markDeleted(ctx, work.deleted); err != nil {
 		return time.Time{}, err
 	}
@@ -97,8 +97,9 @@ func (s *Sweeper) Sweep(ctx context.Context) (time.Time, error) {
 	return timeOf(min(sweep.Deadline, work.quietEnd)), s.noteUnknown(ctx, sweep.Unknown)
 }
 
-// survey is what the image adds to the catalog.
-type survey struct {
+// imageWork is the cleanup that the cluster's metadata image calls for and that the catalog alone does
+// not show: topics have been deleted, or their tiering has been turned off.
+type imageWork struct {
 	// deleted are the partitions of deleted topics that are not recorded as such.
 	deleted []kafka.TopicIDPartition
 	// disabled are all segments of one partition whose tiering is turned off, except those in a quiet
@@ -107,7 +108,8 @@ type survey struct {
 	quietEnd kafka.TimestampMs
 }
 
-func (s *Sweeper) survey() (work survey) {
+// findImageWork compares each partition of the catalog with its state in the metadata image.
+func (s *Sweeper) findImageWork() (work imageWork) {
 	now := s.w.nowMs()
 	work.quietEnd = catalog.Never
 	s.shard.read(func(c *catalog.Catalog) {

@@ -60,8 +60,9 @@ type apiVersion struct {
 	Max *int16 `json:"max"`
 }
 
-// nodePatience is how long a listed node may stay silent before it is reported as down.
-const nodePatience = 10 * time.Second
+// apiVersionsTimeout is how long the tool waits for the API versions of the cluster's nodes. A node that
+// has not responded by then is reported as down.
+const apiVersionsTimeout = 10 * time.Second
 
 // printAPIVersions prints the API versions of all brokers, or of all controllers.
 func printAPIVersions(a *tool.Admin, asJSON bool) error {
@@ -69,7 +70,7 @@ func printAPIVersions(a *tool.Admin, asJSON bool) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(a.IO.Context, nodePatience)
+	ctx, cancel := context.WithTimeout(a.IO.Context, apiVersionsTimeout)
 	defer cancel()
 	all := make([]nodeAPIs, len(nodes.Brokers))
 	workers.Each(len(all), len(all), func(i int) {

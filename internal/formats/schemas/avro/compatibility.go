@@ -12,13 +12,13 @@ type pair struct{ reader, writer *Node }
 // checker applies the specification's schema resolution to two schemas.
 //
 // A pair of named types counts as compatible while it is being compared, which
-// ends recursion. If it then fails, the verdicts reached meanwhile may rest on
+// ends recursion. If it then fails, the results reached meanwhile may rest on
 // that assumption, and are forgotten.
 type checker struct {
-	verdicts map[pair]bool
-	assumed  []pair // the pairs that verdicts holds as compatible, oldest first
-	steps    int
-	depth    int
+	results map[pair]bool // whether the reader of a pair can read its writer
+	assumed []pair        // the pairs whose result is true, oldest first
+	steps   int
+	depth   int
 
 	explained map[pair]bool
 	messages  []string
@@ -26,7 +26,7 @@ type checker struct {
 
 // Incompatibilities returns the reasons why s cannot read data written with writer.
 func (s *Schema) Incompatibilities(writer *Schema) []string {
-	c := checker{verdicts: map[pair]bool{}, explained: map[pair]bool{}}
+	c := checker{results: map[pair]bool{}, explained: map[pair]bool{}}
 	if c.reads(s.root, writer.root) {
 		return nil
 	}
@@ -88,21 +88,21 @@ func (c *checker) reads(r, w *Node) bool {
 
 func (c *checker) readsNamed(r, w *Node) bool {
 	key := pair{reader: r, writer: w}
-	if verdict, ok := c.verdicts[key]; ok {
-		return verdict
+	if result, ok := c.results[key]; ok {
+		return result
 	}
-	c.steps += 50 // bounds the memory of verdicts
+	c.steps += 50 // bounds the memory of results
 	mark := len(c.assumed)
-	c.verdicts[key] = true
+	c.results[key] = true
 	c.assumed = append(c.assumed, key)
 	if r.Size == w.Size && len(c.missingSymbols(r, w)) == 0 &&
 		!slices.ContainsFunc(r.Fields, func(f *Field) bool { return !c.readsField(f, w) }) {
 		return true
 	}
 	for _, p := range c.assumed[mark:] {
-		delete(c.verdicts, p)
+		delete(c.results, p)
 	}
-	c.verdicts[key] = false
+	c.results[key] = false
 	c.assumed = c.assumed[:mark]
 	return false
 }

@@ -11,6 +11,6 @@
 //   - resolve.go, scope.go, metaschema.go: references, dynamic references and the built-in metaschemas.
 //   - validate.go: records.
 //   - compatibility.go, compatibility_keywords.go, term.go, pattern_search.go: the proof of compatibility.
-//   - shape.go, shape_compare.go, shape_containers.go: the prediction of Confluent's verdict, which proves nothing.
+//   - shape.go, shape_compare.go, shape_containers.go: the prediction of Confluent's result, which proves nothing.
 //   - example.go, example_scalar.go: example records.
 package jsonschema

@@ -7,9 +7,9 @@ import (
 	"barnabas/internal/formats/schemas/limits"
 )
 
-// shapeChecker predicts the verdict of Confluent, which compares how two
-// schemas are written and not what they accept. It proves nothing, and where it
-// cannot tell it finds no problem.
+// shapeChecker predicts the result of Confluent's compatibility check, which compares how two schemas are
+// written and not what they accept. The prediction proves nothing, and where shapeChecker cannot tell, it
+// finds no problem.
 type shapeChecker struct {
 	*checker
 	reader, writer shaper

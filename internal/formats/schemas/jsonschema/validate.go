@@ -35,8 +35,8 @@ const (
 	confluentRules = assertFormats | plainIntegers | javaPatterns
 )
 
-// validator checks values against nodes. Inside anyOf and its like only the
-// verdict matters, so failures there are not described.
+// validator checks values against nodes. Inside anyOf and its like it only matters
+// whether a branch matches, so failures there are not described.
 type validator struct {
 	budget
 	rules   rules

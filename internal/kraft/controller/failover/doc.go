@@ -8,7 +8,7 @@
 //   - Verified: an address that has responded to a probe of this controller, under the same registration.
 //   - Refusal: a probe that ends with "connection refused".
 //   - Unanswered: a probe to which the process has not responded. A refused probe is unanswered too.
-//   - Overdue: a broker's probes are overdue when they have been unanswered for progress.Patience (1 s).
+//   - Overdue: a broker's probes are overdue when they have been unanswered for progress.Timeout (1 s).
 //   - Late: a heartbeat that takes more than progress.HeartbeatSlack (50 ms) longer than the expected interval.
 //   - Lease: the time after a heartbeat in which the broker is not declared silent (invariant 7).
 //   - Silence: a broker's probes are overdue, and its lease has ended.
@@ -54,7 +54,7 @@
 //  6. Silence counts once until the address responds again, so a broker that only the probes cannot
 //     reach ends its probation.
 //  7. A heartbeat that is not late grants a lease: the broker is not declared silent until its expected
-//     interval and progress.Patience have passed, even without a heartbeat connection or on probation.
+//     interval and progress.Timeout have passed, even without a heartbeat connection or on probation.
 //     Leaders rely on this when they respond to acks=1. A late heartbeat grants no lease, and only restarts
 //     the wait for the broker's probes. The exception is the second late heartbeat in a row, if the probes were
 //     not overdue in between: it establishes a longer interval, and counts as on time. No heartbeat shortens

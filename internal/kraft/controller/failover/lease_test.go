@@ -117,12 +117,12 @@ func TestNoBrokerIsSilentWithinItsLease(t *testing.T) {
 		x := newCluster(t, interval, 1)
 		registration := target(1).Registration
 		heard := x.clock
-		leaseEnd := heard.Add(interval + progress.Patience)
+		leaseEnd := heard.Add(interval + progress.Timeout)
 		for range 100 {
 			switch rapid.IntRange(0, 5).Draw(r, "event") {
 			case 0:
 				if x.clock.Sub(heard) <= interval+progress.HeartbeatSlack {
-					leaseEnd = x.clock.Add(interval + progress.Patience)
+					leaseEnd = x.clock.Add(interval + progress.Timeout)
 				}
 				heard = x.clock
 				x.heartbeat(1)

@@ -24,11 +24,11 @@ const (
 	// only just recovered, it also lets the suspect respond.
 	remainingPeersTimeout = progress.Period
 	// majorityTimeout is how long a majority may take to respond before the controller assumes that it is cut off itself.
-	majorityTimeout = progress.Patience / 2
+	majorityTimeout = progress.Timeout / 2
 	// recentFailureWindow is how long a broker that was declared failed still counts as a peer that has failed.
 	// Otherwise a proxy that closes its listeners one after another would find a majority among the remaining
 	// brokers each time, until none is left. Without a limit, old failures would block new ones for good.
-	recentFailureWindow = 2 * progress.Patience
+	recentFailureWindow = 2 * progress.Timeout
 )
 
 // countsAsPeer reports whether the broker is expected to respond to a probe. One that is on probation or was ever

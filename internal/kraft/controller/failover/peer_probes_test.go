@@ -222,7 +222,7 @@ func TestMajorityWaitsBrieflyForTheOtherPeers(t *testing.T) {
 }
 
 func TestSlowMajorityRestartsTheWaitOfASilentBroker(t *testing.T) {
-	for took, want := range map[time.Duration]time.Duration{majorityTimeout - time.Nanosecond: 0, majorityTimeout: progress.Patience} {
+	for took, want := range map[time.Duration]time.Duration{majorityTimeout - time.Nanosecond: 0, majorityTimeout: progress.Timeout} {
 		x := newCluster(t, 2*time.Second, 1, 2)
 		staySilent(3100 * time.Millisecond)(x) // broker 1 fails at the last check
 		x.stall(took)

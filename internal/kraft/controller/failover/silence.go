@@ -8,7 +8,7 @@ import (
 
 // probationPeriod is how long a broker that was declared silent must run without overdue probes. The probes of a
 // broker that gets the CPU for a moment every few seconds are overdue again sooner.
-const probationPeriod = 3 * progress.Patience
+const probationPeriod = 3 * progress.Timeout
 
 // heartbeats is what the active controller has seen of a broker's progress during this leadership.
 type heartbeats struct {
@@ -59,7 +59,7 @@ func (d *Detector) recordHeartbeat(b *broker, now time.Time) {
 	b.lastHeartbeat = now
 	b.late = late
 	if !late {
-		b.leaseEnd = later(b.leaseEnd, now.Add(d.expectedInterval(b)+progress.Patience))
+		b.leaseEnd = later(b.leaseEnd, now.Add(d.expectedInterval(b)+progress.Timeout))
 	}
 	b.unansweredSince = time.Time{}
 	if b.state == awaitsProbeResponse {

@@ -40,7 +40,7 @@ func TestPausedControllerJudgesNobody(t *testing.T) {
 	d := awaitingProbe(t, began)
 	resumed := began.Add(5 * time.Second)
 	f, at := runUntilFailure(t, d, resumed)
-	if waited := at.Sub(resumed); f.Cause != Silent || waited != progress.Patience {
+	if waited := at.Sub(resumed); f.Cause != Silent || waited != progress.Timeout {
 		t.Fatalf("the failure %v came %v after the pause", f, waited)
 	}
 
@@ -119,7 +119,7 @@ func TestWhenABrokerIsProbedAfterItsHeartbeats(t *testing.T) {
 func TestSilenceCountsOnlyWithAHeartbeatInterval(t *testing.T) {
 	for interval, want := range map[time.Duration]int{0: 0, time.Millisecond: 1} {
 		x := newCluster(t, interval, 1)
-		x.stall(2 * progress.Patience)
+		x.stall(2 * progress.Timeout)
 		if got := x.TakeFailures(); len(got) != want {
 			t.Errorf("with an interval of %v the failures are %v", interval, got)
 		}

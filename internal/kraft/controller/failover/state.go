@@ -44,7 +44,7 @@ const (
 	probeReached event = iota
 	// probeRefused: its address has refused a probe while it has no heartbeat connection (invariant 1).
 	probeRefused
-	// responseOverdue: its probes have been unanswered or refused for progress.Patience.
+	// responseOverdue: its probes have been unanswered or refused for progress.Timeout.
 	responseOverdue
 	// leaseExpired: its probes are overdue, and its lease has ended.
 	leaseExpired

@@ -91,11 +91,11 @@ func TestDetectorWalksTheTable(t *testing.T) {
 		}
 		probeEnds(1, Refused)(x)
 	}
-	stall := staySilent(progress.Patience + progress.Period)
-	fallSilent := staySilent(interval + progress.Patience + progress.Period)
+	stall := staySilent(progress.Timeout + progress.Period)
+	fallSilent := staySilent(interval + progress.Timeout + progress.Period)
 	ways := map[state][]step{
 		responsive:          {disconnect},
-		refusing:            {disconnect, staySilent(interval + progress.Patience - progress.Period), refuse},
+		refusing:            {disconnect, staySilent(interval + progress.Timeout - progress.Period), refuse},
 		refusalConfirmed:    {refuse, probeEnds(2, Reached)},
 		dead:                {refuse, probeEnds(2, Reached), declare(ConnectionRefused)},
 		probesOverdue:       {disconnect, stall},

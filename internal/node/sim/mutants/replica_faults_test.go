@@ -78,7 +78,7 @@ var replicaMutants = []mutant{
 		"if PLANTED && ld.report.Mismatch != \"\" { return nil }\nif ld.endState != nil {",
 	},
 	{
-		"an old copy without a closing snapshot is not noticed", 0, "storage/commitlog/open_survey.go",
+		"an old copy without a closing snapshot is not noticed", 0, "storage/commitlog/open_plan.go",
 		"case snapshot < t.end &&",
 		"case !PLANTED && snapshot < t.end &&",
 	},
@@ -88,7 +88,7 @@ var replicaMutants = []mutant{
 		`Conflict != "" && !PLANTED && !unclean`,
 	},
 	{
-		"a longer old copy is not noticed", 0, "storage/commitlog/open_survey.go",
+		"a longer old copy is not noticed", 0, "storage/commitlog/open_plan.go",
 		"case t.end != point && point > 0:",
 		"case t.end != point && point > 0 && !(PLANTED && t.end > point):",
 	},

@@ -50,8 +50,8 @@ type Client struct {
 	opts   ClientOptions
 	keytab *keytab // nil without one
 	tgt    *slot
-	// patience is defaultPatience, except in tests.
-	patience time.Duration
+	// replacementWait is defaultReplacementWait, except in tests.
+	replacementWait time.Duration
 	// cached is the ticket that the cache had when it was last read. It belongs to the fetch of tgt.
 	cached *credential
 	// scheduled is whether a check of the ticket-granting ticket is pending.
@@ -64,7 +64,7 @@ type Client struct {
 // NewClient checks the keytab and the type of the ticket cache. It does not contact a KDC.
 func NewClient(o ClientOptions) (*Client, error) {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	c := &Client{opts: o, tgt: new(slot), patience: defaultPatience, hosts: map[string]*slot{}}
+	c := &Client{opts: o, tgt: new(slot), replacementWait: defaultReplacementWait, hosts: map[string]*slot{}}
 	var cacheErr, keytabErr error
 	if o.TicketCache != "" {
 		if _, err := cachePath(o.TicketCache); err != nil {

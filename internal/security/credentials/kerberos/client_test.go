@@ -53,7 +53,7 @@ func newFixture(t testing.TB, principal string, cache []byte) *fixture {
 	}
 	f.client, err = NewClient(o)
 	check(t, err)
-	f.client.patience = testwait.Limit // The order of the requests must not depend on the machine's load.
+	f.client.replacementWait = testwait.Limit // The order of the requests must not depend on the machine's load.
 	return f
 }
 

@@ -11,8 +11,10 @@ const (
 	failureBackoff = time.Second
 	// doubtAfter is how long a ticket may go unaccepted before it is replaced: its service may have a new key.
 	doubtAfter = 5 * time.Second
-	// defaultPatience is how long the replacement of a ticket that is still valid may block connections.
-	defaultPatience = 500 * time.Millisecond
+	// defaultReplacementWait is how long connections wait for the replacement of a ticket that is still
+	// valid, counted from the start of the fetch. After that they use the old ticket while the fetch
+	// continues.
+	defaultReplacementWait = 500 * time.Millisecond
 )
 
 // slot keeps one ticket. At most one fetch at a time replaces it.
@@ -79,7 +81,7 @@ func (c *Client) startFetchIfDue(s *slot, replace fetchFunc) (*credential, *fetc
 	}
 	s.unaccepted = time.Time{}
 	s.fetching = true
-	s.last = &fetch{overdue: time.Now().Add(c.patience), done: make(chan struct{})}
+	s.last = &fetch{overdue: time.Now().Add(c.replacementWait), done: make(chan struct{})}
 	go c.runFetch(s, s.last, replace)
 	return s.ticket, s.last
 }

@@ -53,7 +53,7 @@ func TestValidTicketDoesNotWaitForASilentKDC(t *testing.T) {
 	f := newFixture(t, alice, nil)
 	check(t, f.login())
 	f.holdResponses()
-	f.client.patience = time.Millisecond
+	f.client.replacementWait = time.Millisecond
 	f.advance(55 * time.Second)
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()

@@ -18,9 +18,9 @@ import (
 )
 
 const (
-	// maxSurveyed is the most groups whose members and lag are all read. Of more, only those of
-	// the page are.
-	maxSurveyed = 5000
+	// maxDetailedGroups is the largest number of groups for which the list reads the members and the lag
+	// of every group. In a cluster with more groups, it reads them only for the requested page.
+	maxDetailedGroups = 5000
 	// maxListedTopics bounds the topic names in a row.
 	maxListedTopics = 3
 	// maxParallel bounds the share groups, and the streams groups, that are read at the same time.
@@ -68,13 +68,13 @@ func list(r *backend.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := surveyor{admin: r.Admin, conn: r.Conn, leaders: leaders, history: backend.State[history](r.Session), reported: coordinatorsReport(r),
+	gr := groupReader{admin: r.Admin, conn: r.Conn, leaders: leaders, history: backend.State[history](r.Session), reported: coordinatorsReport(r),
 		gaps: restoredGaps(r), records: recordFinder{session: r.Session, leaders: leaders}}
-	all, err := backend.Cached(r, "groups", listMaxAge, s.snapshot)
+	all, err := backend.Cached(r, "groups", listMaxAge, gr.snapshot)
 	if err != nil {
 		return nil, err
 	}
-	out := List{States: map[string]int{}, PageOnly: len(all.rows) > maxSurveyed, StuckGap: s.reported.gap}
+	out := List{States: map[string]int{}, PageOnly: len(all.rows) > maxDetailedGroups, StuckGap: gr.reported.gap}
 	var rows []Row
 	for _, row := range all.rows {
 		out.States[row.State]++
@@ -97,7 +97,7 @@ func list(r *backend.Request) (any, error) {
 	out.Rows = page.Rows
 	out.Total = page.Total
 	if out.PageOnly {
-		all.warning = cmp.Or(all.warning, s.survey(r.Context(), out.Rows))
+		all.warning = cmp.Or(all.warning, gr.fillDetails(r.Context(), out.Rows))
 	}
 	for i, row := range out.Rows {
 		out.Rows[i].Topics = row.Topics[:min(len(row.Topics), maxListedTopics)]
@@ -130,9 +130,10 @@ func sortRows(rows []Row, key string) {
 	})
 }
 
-// surveyor reads many groups with a constant number of requests to each broker. Share and streams
-// groups take requests of their own.
-type surveyor struct {
+// groupReader reads the rows of the list of groups. However many classic and consumer groups there are,
+// it sends a constant number of requests to each broker. Each share group and streams group takes
+// requests of its own.
+type groupReader struct {
 	admin    *client.Admin
 	conn     *adminconn.Conn
 	leaders  map[client.TopicPartition]int32
@@ -142,10 +143,10 @@ type surveyor struct {
 	records  recordFinder
 }
 
-func (s surveyor) snapshot(ctx context.Context) (snapshot, error) {
+func (gr groupReader) snapshot(ctx context.Context) (snapshot, error) {
 	limited, cancel := context.WithTimeout(ctx, 2*stepTimeout)
 	defer cancel()
-	listed, err := s.admin.ListGroups(limited)
+	listed, err := gr.admin.ListGroups(limited)
 	if err != nil && len(listed) == 0 {
 		return snapshot{}, err
 	}
@@ -153,14 +154,15 @@ func (s surveyor) snapshot(ctx context.Context) (snapshot, error) {
 	for i, g := range listed {
 		all.rows[i] = Row{ID: g.GroupID, Type: cmp.Or(g.Type, "Classic"), Protocol: g.Protocol, State: g.State, Topics: []string{}}
 	}
-	if len(listed) <= maxSurveyed {
-		all.warning = cmp.Or(all.warning, s.survey(ctx, all.rows))
+	if len(listed) <= maxDetailedGroups {
+		all.warning = cmp.Or(all.warning, gr.fillDetails(ctx, all.rows))
 	}
 	return all, nil
 }
 
-// survey fills in members, topics and lag as far as it can, and returns the first failure.
-func (s surveyor) survey(ctx context.Context, rows []Row) error {
+// fillDetails fills in the members, topics and lag of the rows. A failure for one group does not stop it:
+// it fills in what it can, and returns the first failure.
+func (gr groupReader) fillDetails(ctx context.Context, rows []Row) error {
 	var shares, others []*Row
 	for i := range rows {
 		row := &rows[i]
@@ -178,9 +180,9 @@ func (s surveyor) survey(ctx context.Context, rows []Row) error {
 	failures := make([]error, len(shares))
 	var reading sync.WaitGroup
 	reading.Go(func() {
-		workers.Each(len(shares), maxParallel, func(i int) { failures[i] = s.surveyShareGroup(limited, shares[i]) })
+		workers.Each(len(shares), maxParallel, func(i int) { failures[i] = gr.fillShareGroup(limited, shares[i]) })
 	})
-	err := s.surveyCommitted(ctx, others)
+	err := gr.fillCommittingGroups(ctx, others)
 	reading.Wait()
 	return cmp.Or(err, cmp.Or(failures...))
 }
@@ -195,29 +197,29 @@ func unexpected(failures ...error) error {
 	return nil
 }
 
-func (s surveyor) surveyShareGroup(ctx context.Context, row *Row) error {
+func (gr groupReader) fillShareGroup(ctx context.Context, row *Row) error {
 	var d groupDescription
 	var describeErr error
 	if row.State != "Empty" {
-		d, describeErr = describeShareGroup(ctx, s.conn, row.ID)
+		d, describeErr = describeShareGroup(ctx, gr.conn, row.ID)
 		if describeErr == nil {
 			row.State = d.State
 			row.Members = new(len(d.Members))
 		}
 	}
-	offsets, err := groupadmin.DescribeShareOffsets(ctx, s.conn, row.ID)
-	excludeGaps(ctx, s.admin, s.gaps, offsets)
+	offsets, err := groupadmin.DescribeShareOffsets(ctx, gr.conn, row.ID)
+	excludeGaps(ctx, gr.admin, gr.gaps, offsets)
 	row.Topics = topicsOf(groupadmin.StartOffsets(offsets), d.Members)
 	row.TopicCount = len(row.Topics)
 	if p, known := shareProgress(offsets); known {
-		s.history.record(row.ID, time.Now(), p)
+		gr.history.record(row.ID, time.Now(), p)
 		row.Lag = &p.lag
 	}
 	return unexpected(describeErr, err)
 }
 
 // describeOccupied describes those classic, consumer and streams groups that have members.
-func (s surveyor) describeOccupied(ctx context.Context, rows []*Row) (map[string]client.GroupDescription, error) {
+func (gr groupReader) describeOccupied(ctx context.Context, rows []*Row) (map[string]client.GroupDescription, error) {
 	var consumers, streams []string
 	for _, row := range rows {
 		switch {
@@ -232,9 +234,9 @@ func (s surveyor) describeOccupied(ctx context.Context, rows []*Row) (map[string
 	failures := make([]error, len(streams))
 	var reading sync.WaitGroup
 	reading.Go(func() {
-		workers.Each(len(streams), maxParallel, func(i int) { found[i], failures[i] = describeStreamsGroup(ctx, s.conn, streams[i], s.leaders) })
+		workers.Each(len(streams), maxParallel, func(i int) { found[i], failures[i] = describeStreamsGroup(ctx, gr.conn, streams[i], gr.leaders) })
 	})
-	described, err := s.admin.DescribeConsumerGroups(ctx, consumers...)
+	described, err := gr.admin.DescribeConsumerGroups(ctx, consumers...)
 	reading.Wait()
 	if described == nil {
 		described = map[string]client.GroupDescription{}
@@ -247,8 +249,9 @@ func (s surveyor) describeOccupied(ctx context.Context, rows []*Row) (map[string
 	return described, cmp.Or(unexpected(err), unexpected(failures...))
 }
 
-// surveyCommitted is survey for the groups that commit offsets.
-func (s surveyor) surveyCommitted(ctx context.Context, rows []*Row) error {
+// fillCommittingGroups does the work of fillDetails for the groups that commit offsets, which are all but
+// share groups.
+func (gr groupReader) fillCommittingGroups(ctx context.Context, rows []*Row) error {
 	var ids []string
 	for _, row := range rows {
 		ids = append(ids, row.ID)
@@ -258,15 +261,15 @@ func (s surveyor) surveyCommitted(ctx context.Context, rows []*Row) error {
 	var described map[string]client.GroupDescription
 	var describeErr error
 	var describing sync.WaitGroup
-	describing.Go(func() { described, describeErr = s.describeOccupied(limited, rows) })
-	committed, err := s.admin.ListOffsetsOfGroups(limited, ids...)
+	describing.Go(func() { described, describeErr = gr.describeOccupied(limited, rows) })
+	committed, err := gr.admin.ListOffsetsOfGroups(limited, ids...)
 	partitions := map[client.TopicPartition]bool{}
 	for _, offsets := range committed {
 		for p := range offsets {
 			partitions[p] = true
 		}
 	}
-	ends := availableOffsets(ctx, s.admin, client.LatestOffset, adminops.WithLeader(adminops.SortedPartitions(partitions), s.leaders))
+	ends := availableOffsets(ctx, gr.admin, client.LatestOffset, adminops.WithLeader(adminops.SortedPartitions(partitions), gr.leaders))
 	describing.Wait()
 	occupied := map[string]standing{}
 	for id, d := range described {
@@ -274,7 +277,7 @@ func (s surveyor) surveyCommitted(ctx context.Context, rows []*Row) error {
 			occupied[id] = standing{committed: committed[id], members: true}
 		}
 	}
-	next := s.records.next(ctx, occupied, ends)
+	next := gr.records.next(ctx, occupied, ends)
 	now := time.Now()
 	for _, row := range rows {
 		d, ok := described[row.ID]
@@ -284,12 +287,12 @@ func (s surveyor) surveyCommitted(ctx context.Context, rows []*Row) error {
 		}
 		row.Topics = topicsOf(committed[row.ID], d.Members)
 		row.TopicCount = len(row.Topics)
-		if p, known := progressOf(committed[row.ID], ends, s.leaders, s.gaps); known {
+		if p, known := progressOf(committed[row.ID], ends, gr.leaders, gr.gaps); known {
 			p.active = owesProgress(d.Members, next[row.ID], ends)
-			row.Stuck = s.history.record(row.ID, now, p) > 0 && !s.reported.clears(row.ID, row.State)
+			row.Stuck = gr.history.record(row.ID, now, p) > 0 && !gr.reported.clears(row.ID, row.State)
 			row.Lag = &p.lag
 		}
-		row.Stuck = row.Stuck || s.reported.confirms(row.ID, d.Members, committed[row.ID])
+		row.Stuck = row.Stuck || gr.reported.confirms(row.ID, d.Members, committed[row.ID])
 	}
 	return cmp.Or(unexpected(err), describeErr)
 }

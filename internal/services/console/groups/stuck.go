@@ -16,8 +16,9 @@ import (
 const (
 	// stuckMaxAge is below the interval at which coordinators sample their groups.
 	stuckMaxAge = 5 * time.Second
-	// refreshPatience is how long a list waits for a new report before it uses the last one.
-	refreshPatience = 250 * time.Millisecond
+	// maxRefreshWait is how long a request for the list of groups waits for a new stuckReport if the
+	// session has an earlier one. After that the request uses the earlier report.
+	maxRefreshWait = 250 * time.Millisecond
 )
 
 // stuckReport is what the coordinators have seen, also before the session began. It knows no ACLs.
@@ -35,11 +36,11 @@ func coordinatorsReport(r *backend.Request) stuckReport {
 	last := backend.State[lastReport](r.Session)
 	session := r.Session
 	// An admin listener behind a firewall does not respond at all. Only the first list waits long for it.
-	patience := backend.Timeout
+	timeout := backend.Timeout
 	if last.Load() != nil {
-		patience = refreshPatience
+		timeout = maxRefreshWait
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), patience)
+	ctx, cancel := context.WithTimeout(r.Context(), timeout)
 	defer cancel()
 	_, _ = backend.CachedUntil(ctx, session, "stuck partitions", stuckMaxAge, func(ctx context.Context) (bool, error) {
 		last.Store(new(askCoordinators(ctx, session)))

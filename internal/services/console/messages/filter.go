@@ -32,8 +32,9 @@ type filter struct {
 	prefix    []byte
 }
 
-// verdict is the result of a filter for one record.
-type verdict struct {
+// filterResult says whether one record matches a filter, and what went wrong while the filter was
+// applied.
+type filterResult struct {
 	matches bool
 	// undecoded says why a key or value that was needed could not be decoded.
 	undecoded error
@@ -60,10 +61,10 @@ func newFilter(q query) (f *filter, err error) {
 	return f, nil
 }
 
-func (f *filter) judge(ctx context.Context, d *decoder, r *client.Record) verdict {
+func (f *filter) judge(ctx context.Context, d *decoder, r *client.Record) filterResult {
 	f.candidate = candidate{Candidate: d.Candidate(ctx, r)}
 	matches, failure := f.matches(&f.candidate)
-	return verdict{matches: matches, undecoded: f.candidate.Undecoded, failure: failure, evaluated: f.candidate.evaluated}
+	return filterResult{matches: matches, undecoded: f.candidate.Undecoded, failure: failure, evaluated: f.candidate.evaluated}
 }
 
 // decodes reports whether the filter does more for a record than compare the bytes of its key.
@@ -71,8 +72,8 @@ func (f *filter) decodes() bool {
 	return f.key != nil || f.value != nil || f.header != nil || f.program != nil || (f.exactKey != nil && f.exactKey.constant != nil)
 }
 
-// count notes the verdict for a record that is visited.
-func (f *filter) count(v verdict) {
+// count notes the result for a record that is visited.
+func (f *filter) count(v filterResult) {
 	if v.evaluated {
 		f.evaluated++
 	}

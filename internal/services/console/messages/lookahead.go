@@ -31,10 +31,10 @@ type judge struct {
 // lookahead judges the records of a list on several cores. The search then visits them in order, so
 // its results, counts and cursor are those of a search on one core.
 type lookahead struct {
-	judges   []judge
-	records  []*client.Record
-	verdicts []verdict
-	judged   []bool
+	judges  []judge
+	records []*client.Record
+	results []filterResult
+	judged  []bool
 }
 
 // newLookahead returns one with up to count judges, of which the first is the reader's own.
@@ -55,18 +55,19 @@ func availableJudges() int { return min(runtime.GOMAXPROCS(0), maxJudges) }
 // start takes the records that the search visits next. With nil it lets go of the last ones.
 func (l *lookahead) start(records []*client.Record) {
 	l.records = records
-	l.verdicts = slices.Grow(l.verdicts[:0], len(records))[:len(records)]
+	l.results = slices.Grow(l.results[:0], len(records))[:len(records)]
 	l.judged = slices.Grow(l.judged[:0], len(records))[:len(records)]
 	clear(l.judged)
 }
 
-// verdict returns that for the record at an index. If ahead is true, it may judge the later ones too.
-func (l *lookahead) verdict(ctx context.Context, i int, ahead bool) verdict {
+// resultAt returns the filter's result for the record at index i. If ahead is true, it may also apply the
+// filter to the later records, on several cores, and keep their results for later calls.
+func (l *lookahead) resultAt(ctx context.Context, i int, ahead bool) filterResult {
 	if !l.judged[i] && ahead && len(l.judges) > 1 && len(l.records)-i >= 2*judgeBlock {
 		l.judgeFrom(ctx, i)
 	}
 	if l.judged[i] {
-		return l.verdicts[i]
+		return l.results[i]
 	}
 	own := l.judges[0]
 	return own.filter.judge(ctx, own.decoder, l.records[i])
@@ -87,7 +88,7 @@ func (l *lookahead) judgeFrom(ctx context.Context, first int) {
 			}
 			for i := end - judgeBlock; i < min(end, len(l.records)) && !stop.Load(); i++ {
 				if !l.judged[i] {
-					l.verdicts[i] = j.filter.judge(ctx, j.decoder, l.records[i])
+					l.results[i] = j.filter.judge(ctx, j.decoder, l.records[i])
 					l.judged[i] = true
 				}
 			}

@@ -7,7 +7,7 @@ import (
 	"barnabas/client"
 )
 
-func TestSeveralJudgesGiveTheVerdictsOfOne(t *testing.T) {
+func TestSeveralJudgesGiveTheResultsOfOne(t *testing.T) {
 	q := query{Expression: `value.items.exists(i, i.count % 7 == 0) && value.state == "paid"`}
 	open := func() *reader {
 		f, err := newFilter(q)
@@ -34,8 +34,8 @@ func TestSeveralJudgesGiveTheVerdictsOfOne(t *testing.T) {
 		}
 		l.start(records)
 		for i, record := range records {
-			got := describeVerdict(l.verdict(t.Context(), i, i >= 1))
-			if want := describeVerdict(alone.examine(t.Context(), record)); got != want {
+			got := describeResult(l.resultAt(t.Context(), i, i >= 1))
+			if want := describeResult(alone.examine(t.Context(), record)); got != want {
 				t.Fatalf("%s: got %s, want %s", record.Value, got, want)
 			}
 			outcomes[got]++
@@ -46,6 +46,6 @@ func TestSeveralJudgesGiveTheVerdictsOfOne(t *testing.T) {
 	}
 }
 
-func describeVerdict(v verdict) string {
+func describeResult(v filterResult) string {
 	return fmt.Sprint(v.matches, v.undecoded, v.failure, v.evaluated)
 }

@@ -199,13 +199,13 @@ func (rd *reader) assign(from map[client.TopicPartition]int64) error {
 }
 
 // examine counts a record as scanned and applies the filter.
-func (rd *reader) examine(ctx context.Context, record *client.Record) verdict {
+func (rd *reader) examine(ctx context.Context, record *client.Record) filterResult {
 	v := rd.filter.judge(ctx, rd.decoder, record)
 	rd.count(record, v)
 	return v
 }
 
-func (rd *reader) count(record *client.Record, v verdict) {
+func (rd *reader) count(record *client.Record, v filterResult) {
 	rd.progress.Scanned++
 	rd.progress.Bytes += int64(sizeOf(record))
 	rd.filter.count(v)

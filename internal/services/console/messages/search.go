@@ -295,8 +295,8 @@ func (s *searcher) unread(sp *span) (low, high int64, passed tally) {
 	return first.offset, sp.high, first.before
 }
 
-// consider counts a record and its verdict in t. It returns the record's preview if it matches.
-func (s *searcher) consider(ctx context.Context, record *client.Record, v verdict, t *tally) (m *message) {
+// consider counts a record and its filter result in t. It returns the record's preview if it matches.
+func (s *searcher) consider(ctx context.Context, record *client.Record, v filterResult, t *tally) (m *message) {
 	s.count(record, v)
 	if v.matches {
 		m = s.decoder.preview(ctx, record)
@@ -315,7 +315,7 @@ func (s *searcher) readForward(ctx context.Context) error {
 	for _, sp := range s.spans {
 		windows = append(windows, &window{span: sp, from: sp.low, to: sp.high})
 	}
-	return s.read(ctx, windows, func(w *window, record *client.Record, v verdict) (more bool) {
+	return s.read(ctx, windows, func(w *window, record *client.Record, v filterResult) (more bool) {
 		before := w.passed
 		if m := s.consider(ctx, record, v, &w.passed); m != nil {
 			s.selection.add(&match{message: m, before: before})
@@ -350,7 +350,7 @@ func (s *searcher) readRound(ctx context.Context, spans []*span, length int64) e
 		from := int64(sp.gaps.Back(kafka.Offset(sp.high), length))
 		windows = append(windows, &window{span: sp, from: max(sp.low, from), to: sp.high})
 	}
-	return s.read(ctx, windows, func(w *window, record *client.Record, v verdict) (more bool) {
+	return s.read(ctx, windows, func(w *window, record *client.Record, v filterResult) (more bool) {
 		if w.firstMs == nil {
 			w.firstMs = new(record.Timestamp.UnixMilli())
 		}
@@ -379,7 +379,7 @@ func (s *searcher) readRound(ctx context.Context, spans []*span, length int64) e
 
 // read passes the records of each window to visit until that returns false, or else calls complete
 // at the end of the window.
-func (s *searcher) read(ctx context.Context, windows []*window, visit func(*window, *client.Record, verdict) bool, complete func(*window)) error {
+func (s *searcher) read(ctx context.Context, windows []*window, visit func(*window, *client.Record, filterResult) bool, complete func(*window)) error {
 	open := map[client.TopicPartition]*window{}
 	from := map[client.TopicPartition]int64{}
 	for _, w := range windows {
@@ -410,7 +410,7 @@ func (s *searcher) read(ctx context.Context, windows []*window, visit func(*wind
 				if stop := s.beforeRecord(ctx); stop != nil {
 					return stop
 				}
-				if !visit(w, record, s.lookahead.verdict(ctx, i, s.progress.Scanned >= lookaheadAfter)) {
+				if !visit(w, record, s.lookahead.resultAt(ctx, i, s.progress.Scanned >= lookaheadAfter)) {
 					leave(w)
 					break
 				}

@@ -118,7 +118,7 @@ func (f *follower) follow(parent context.Context) (keptUp bool, err error) {
 func (f *follower) take(ctx context.Context, records client.Records) error {
 	type passed struct {
 		*client.Record
-		verdict
+		filterResult
 	}
 	u := &f.progress
 	var matches []passed
@@ -131,7 +131,7 @@ func (f *follower) take(ctx context.Context, records client.Records) error {
 		if late || ctx.Err() != nil || f.filter.err() != nil {
 			u.Skipped++
 		} else if v := f.examine(ctx, record); v.matches {
-			matches = append(matches, passed{Record: record, verdict: v})
+			matches = append(matches, passed{Record: record, filterResult: v})
 		} else {
 			u.note(&f.tally, record, v)
 		}
@@ -150,9 +150,9 @@ func (f *follower) take(ctx context.Context, records client.Records) error {
 		if i >= len(matches)-tailMessages {
 			preview := f.decoder.preview(ctx, m.Record)
 			u.Messages = append(u.Messages, preview)
-			m.verdict = m.withProblemOf(preview)
+			m.filterResult = m.withProblemOf(preview)
 		}
-		u.note(&f.tally, m.Record, m.verdict)
+		u.note(&f.tally, m.Record, m.filterResult)
 	}
 	u.problems = u.counted(f.tally)
 	return f.filter.err()

@@ -47,7 +47,7 @@ func (t tally) minus(other tally) tally {
 }
 
 // note counts a record in t, and keeps its problem if that is the first of its kind.
-func (p *problems) note(t *tally, record *client.Record, v verdict) {
+func (p *problems) note(t *tally, record *client.Record, v filterResult) {
 	t.records++
 	switch {
 	case v.undecoded != nil:
@@ -83,7 +83,7 @@ func (p problem) counted(count int64) problem {
 }
 
 // withProblemOf adds what decoding a record for the result has shown.
-func (v verdict) withProblemOf(m *message) verdict {
+func (v filterResult) withProblemOf(m *message) filterResult {
 	switch {
 	case v.undecoded != nil:
 	case m.Value.Problem != "":

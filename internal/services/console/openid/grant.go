@@ -19,8 +19,9 @@ import (
 const (
 	// assumedLifetime is that of a token whose expiry is not known.
 	assumedLifetime = 5 * time.Minute
-	// refreshPatience is how long a refresh delays callers while the old token is valid.
-	refreshPatience = 2 * time.Second
+	// maxRefreshWait is how long callers wait for a refresh, counted from its start, before they use the
+	// old token. If the old token expires within this time, they wait until the refresh has ended.
+	maxRefreshWait = 2 * time.Second
 	// retryPause follows a refresh that failed without a refusal.
 	retryPause = 5 * time.Second
 )
@@ -45,7 +46,7 @@ type Grant struct {
 
 type refresh struct {
 	done chan struct{}
-	// prompt ends with done, or after refreshPatience.
+	// prompt ends with done, or after maxRefreshWait.
 	prompt context.Context
 }
 
@@ -90,14 +91,14 @@ func (g *Grant) refreshIfDue() <-chan struct{} {
 		ready := make(chan struct{})
 		close(ready)
 		return ready
-	case g.expires.Sub(now) > refreshPatience:
+	case g.expires.Sub(now) > maxRefreshWait:
 		return g.refreshing.prompt.Done()
 	}
 	return g.refreshing.done
 }
 
 func (g *Grant) startRefreshLocked() {
-	prompt, endPrompt := context.WithTimeout(context.Background(), refreshPatience)
+	prompt, endPrompt := context.WithTimeout(context.Background(), maxRefreshWait)
 	r := &refresh{done: make(chan struct{}), prompt: prompt}
 	g.refreshing = r
 	refreshToken := g.refreshToken

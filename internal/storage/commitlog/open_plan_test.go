@@ -21,7 +21,7 @@ func (fx *fixture) operationsOf(do func()) (ops []vfs.Op) {
 	return ops
 }
 
-func TestOpenChangesNothingBeforeItsVerdict(t *testing.T) {
+func TestOpenChangesNothingWhileItPlans(t *testing.T) {
 	stoppedLogs(t, func(t *testing.T, fx *fixture, o Options) {
 		for _, lost := range [...]string{"", fileName(0, logSuffix)} {
 			fx := fx.twin()
@@ -31,18 +31,18 @@ func TestOpenChangesNothingBeforeItsVerdict(t *testing.T) {
 			o.Env = fx.env
 			o.Dir = testDir
 			o.Config = &fx.config
-			surveyed := fx.operationsOf(func() {
-				sv, err := surveyLog(o)
+			planning := fx.operationsOf(func() {
+				pl, err := planOpen(o)
 				must(t, err)
-				retireAll(sv.segments)
+				retireAll(pl.segments)
 			})
-			for _, op := range surveyed {
+			for _, op := range planning {
 				if op.Kind != vfs.OpReadDir && op.Kind != vfs.OpOpen && op.Kind != vfs.OpRead {
-					t.Errorf("the survey makes the call %+v", op)
+					t.Errorf("planning makes the call %+v", op)
 				}
 			}
-			if opened := fx.operationsOf(func() { fx.open(o) }); len(surveyed) == 0 || !slices.Equal(opened[:len(surveyed)], surveyed) {
-				t.Errorf("Open begins with %+v, want %+v", opened, surveyed)
+			if opened := fx.operationsOf(func() { fx.open(o) }); len(planning) == 0 || !slices.Equal(opened[:len(planning)], planning) {
+				t.Errorf("Open begins with %+v, want %+v", opened, planning)
 			}
 		}
 	})

@@ -12,9 +12,9 @@ import org.apache.avro.io.EncoderFactory;
 
 /**
  * Reads lines of a reader's schema, a writer's schema and JSON records, separated by tabs. For each it writes the
- * verdict (t or f), a checksum of both schemas as printed, and a checksum of the records in the binary encoding.
+ * result (t or f), a checksum of both schemas as printed, and a checksum of the records in the binary encoding.
  */
-public class AvroVerdicts {
+public class AvroResults {
     public static void main(String[] args) throws Exception {
         StringBuilder out = new StringBuilder();
         for (String line : Files.readAllLines(Path.of(args[0]))) {

@@ -12,9 +12,11 @@ import (
 	"barnabas/internal/protocol/record"
 )
 
-// survey is the first phase of Open. It reads a directory and changes nothing. Its names and
-// segments are those that the directory has once garbage and swaps have been dealt with.
-type survey struct {
+// planner is the first phase of Open. It reads the directory of a log and decides which files to remove
+// or rename and how much of the log to recover. It changes no file; the loader carries out its plan. The
+// fields names and segments describe the directory as it will be once the garbage is removed and the
+// swaps are finished.
+type planner struct {
 	o      Options
 	report OpenReport
 
@@ -34,7 +36,7 @@ type survey struct {
 	summary summary
 	encoded Summary
 
-	verdict verdict
+	recovery recoveryPlan
 }
 
 // segmentFile is the inode of a segment's log file, from before Open has read it.
@@ -43,8 +45,9 @@ type segmentFile struct {
 	info    vfs.Info
 }
 
-// verdict is what the survey concludes. OpenReport.Mismatch has its reason.
-type verdict struct {
+// recoveryPlan says how far the files of a log can be trusted, and therefore what recovery must read. If
+// the files contradict the checkpoints or each other, OpenReport.Mismatch has the reason.
+type recoveryPlan struct {
 	// closed says that the log ends as a clean stop has left it, at synced. Nothing is scanned.
 	closed bool
 	// last is the last batch of a closed log, or zero.
@@ -57,72 +60,73 @@ type verdict struct {
 	doubtEpochs bool
 }
 
-// surveyLog returns a survey even with an error. The caller retires its segments.
-func surveyLog(o Options) (*survey, error) {
-	sv := &survey{o: o}
-	for _, step := range [...]func() error{sv.list, sv.planCleanUp, sv.findSegments, sv.summarize, sv.readEpochs, sv.surveyTiered, sv.judge} {
+// planOpen runs the first phase of Open. It returns the planner even together with an error, because the
+// caller must then retire the segments that were found.
+func planOpen(o Options) (*planner, error) {
+	pl := &planner{o: o}
+	for _, step := range [...]func() error{pl.list, pl.planCleanUp, pl.findSegments, pl.summarize, pl.readEpochs, pl.planTiered, pl.planRecovery} {
 		if err := step(); err != nil {
-			return sv, err
+			return pl, err
 		}
 	}
-	return sv, nil
+	return pl, nil
 }
 
-func (sv *survey) list() error {
-	entries, err := sv.o.Env.FS.ReadDir(sv.o.Dir)
-	sv.missing = errors.Is(err, fs.ErrNotExist)
-	if err != nil && !sv.missing {
+func (pl *planner) list() error {
+	entries, err := pl.o.Env.FS.ReadDir(pl.o.Dir)
+	pl.missing = errors.Is(err, fs.ErrNotExist)
+	if err != nil && !pl.missing {
 		return err
 	}
-	sv.names = make(map[string]bool, len(entries))
+	pl.names = make(map[string]bool, len(entries))
 	for _, e := range entries {
 		if !e.Dir {
-			sv.names[e.Name] = true
+			pl.names[e.Name] = true
 		}
 	}
 	return nil
 }
 
-func (sv *survey) sortedNames() []string { return slices.Sorted(maps.Keys(sv.names)) }
+func (pl *planner) sortedNames() []string { return slices.Sorted(maps.Keys(pl.names)) }
 
 // discard plans the removal of a file, and of a ".swap" file that is already listed under that name.
-func (sv *survey) discard(name string) {
-	if i := slices.Index(sv.swaps, name); i >= 0 && !sv.names[name+swapSuffix] {
-		sv.swaps = slices.Delete(sv.swaps, i, i+1)
-		sv.garbage = append(sv.garbage, name+swapSuffix)
+func (pl *planner) discard(name string) {
+	if i := slices.Index(pl.swaps, name); i >= 0 && !pl.names[name+swapSuffix] {
+		pl.swaps = slices.Delete(pl.swaps, i, i+1)
+		pl.garbage = append(pl.garbage, name+swapSuffix)
 	}
-	delete(sv.names, name)
-	sv.garbage = append(sv.garbage, name)
+	delete(pl.names, name)
+	pl.garbage = append(pl.garbage, name)
 }
 
 // findSegments lists the segments and the producer snapshots. An index without a log file is garbage.
-func (sv *survey) findSegments() error {
-	for _, name := range sv.sortedNames() {
+func (pl *planner) findSegments() error {
+	for _, name := range pl.sortedNames() {
 		switch base, suffix, _ := parseName(name); suffix {
 		case logSuffix:
-			if err := sv.addSegment(base, name); err != nil {
+			if err := pl.addSegment(base, name); err != nil {
 				return err
 			}
 		case indexSuffix, timeIndexSuffix, txnIndexSuffix:
-			if !sv.names[fileName(base, logSuffix)] {
-				sv.orphans = append(sv.orphans, base)
-				sv.discard(name)
+			if !pl.names[fileName(base, logSuffix)] {
+				pl.orphans = append(pl.orphans, base)
+				pl.discard(name)
 			}
 		case snapshotSuffix:
-			sv.snapshots = append(sv.snapshots, base)
-			sv.report.NewestSnapshot = base
+			pl.snapshots = append(pl.snapshots, base)
+			pl.report.NewestSnapshot = base
 		}
 	}
 	return nil
 }
 
-func (sv *survey) addSegment(base kafka.Offset, name string) error {
+func (pl *planner) addSegment(base kafka.Offset, name string) error {
 	s := newSegment(base)
-	if slices.Contains(sv.swaps, name) {
+	if slices.Contains(pl.swaps, name) {
 		s.swapping.Store(true)
 		name += swapSuffix
 	}
-	info, err := sv.o.Env.FS.Stat(joinPath(sv.o.Dir, name))
+	info, err := pl.o.Env.FS.Stat(joinPath(pl.o.Dir, name))
 	if err != nil {
 		return err
 	}
@@ -130,51 +134,52 @@ func (sv *survey) addSegment(base kafka.Offset, name string) error {
 		return fmt.Errorf("segment %d has %d bytes, more than %d", base, info.Size, maxSegmentBytes)
 	}
 	s.size = info.Size
-	sv.lastFile = segmentFile{segment: s, info: info}
-	s.hasTxnIndex.Store(sv.names[fileName(base, txnIndexSuffix)])
-	if !sv.names[fileName(base, indexSuffix)] {
+	pl.lastFile = segmentFile{segment: s, info: info}
+	s.hasTxnIndex.Store(pl.names[fileName(base, txnIndexSuffix)])
+	if !pl.names[fileName(base, indexSuffix)] {
 		s.indexEntries.Store(0) // a file of that name is garbage
 	}
-	sv.segments = append(sv.segments, s)
+	pl.segments = append(pl.segments, s)
 	return nil
 }
 
-func (sv *survey) readEpochs() (err error) {
-	if text := sv.summary.epochFile; len(text) > 0 {
-		sv.epochs, err = parseEpochFile(text)
-	} else if sv.names[epochFileName] {
-		sv.epochs, err = readEpochs(sv.o.Env.FS, sv.o.Dir)
+func (pl *planner) readEpochs() (err error) {
+	if text := pl.summary.epochFile; len(text) > 0 {
+		pl.epochs, err = parseEpochFile(text)
+	} else if pl.names[epochFileName] {
+		pl.epochs, err = readEpochs(pl.o.Env.FS, pl.o.Dir)
 	}
 	if errors.Is(err, errBadEpochs) {
-		sv.report.BadEpochs = err
+		pl.report.BadEpochs = err
 		return nil
 	}
 	return err
 }
 
-// judge gives the verdict.
-func (sv *survey) judge() error {
-	sv.findGaps()
-	v := &sv.verdict
-	v.synced = sv.o.RecoveryPoint
-	if sv.o.Clean {
-		if err := sv.judgeCleanStop(); err != nil {
+// planRecovery fills in the recoveryPlan. A log that is as a clean stop left it needs no scan. Any other
+// log is scanned from the segment that contains the offset up to which it is known to be synced.
+func (pl *planner) planRecovery() error {
+	pl.findGaps()
+	plan := &pl.recovery
+	plan.synced = pl.o.RecoveryPoint
+	if pl.o.Clean {
+		if err := pl.checkCleanStop(); err != nil {
 			return err
 		}
 	}
-	v.scanFrom = len(sv.segments)
-	if !v.closed {
-		v.scanFrom = max(0, floorSegment(sv.segments, v.synced))
+	plan.scanFrom = len(pl.segments)
+	if !plan.closed {
+		plan.scanFrom = max(0, floorSegment(pl.segments, plan.synced))
 	}
 	var err error
-	if sv.report.Mismatch == "" {
-		sv.report.Mismatch, err = sv.compareLastEpoch()
+	if pl.report.Mismatch == "" {
+		pl.report.Mismatch, err = pl.compareLastEpoch()
 	}
-	v.doubtEpochs = sv.report.Mismatch != "" || sv.report.BadEpochs != nil
+	plan.doubtEpochs = pl.report.Mismatch != "" || pl.report.BadEpochs != nil
 	return err
 }
 
-// judgeCleanStop decides whether the log is as the clean stop left it (invariant 14). Such a stop, of
+// checkCleanStop decides whether the log is as the clean stop left it (invariant 14). Such a stop, of
 // Apache Kafka too, checkpoints the log end as the recovery point and writes a producer snapshot there.
 //
 // Suppose that the broker stopped at offset 900, and an operator has since put back a copy of the log:
@@ -184,45 +189,45 @@ func (sv *survey) judge() error {
 //   - A copy of another history can end at 900 with a snapshot, but its last batch is not Options.Closed.
 //
 // In each case the log is recovered as after a crash.
-func (sv *survey) judgeCleanStop() error {
-	last := sv.summary.Last
+func (pl *planner) checkCleanStop() error {
+	last := pl.summary.Last
 	t := tail{end: last.End, whole: true}
 	if last.IsZero() {
 		var err error
-		t, err = sv.tailBefore(len(sv.segments))
+		t, err = pl.tailBefore(len(pl.segments))
 		if err != nil {
 			return err
 		}
 		last = t.last.Identity()
 	}
-	point := sv.o.RecoveryPoint
-	snapshot := sv.report.NewestSnapshot
-	closed := sv.o.Closed
-	v := &sv.verdict
-	why := &sv.report.Mismatch
+	point := pl.o.RecoveryPoint
+	snapshot := pl.report.NewestSnapshot
+	closed := pl.o.Closed
+	plan := &pl.recovery
+	why := &pl.report.Mismatch
 	switch {
 	case !t.whole:
 		*why = fmt.Sprintf("it has bytes that are no batch after offset %d", t.end)
 	case t.end != point && point > 0:
 		*why = fmt.Sprintf("it ends at offset %d but was closed at %d", t.end, point)
-	case t.end < sv.o.LogStart:
-		*why = fmt.Sprintf("it ends at offset %d but started at %d", t.end, sv.o.LogStart)
+	case t.end < pl.o.LogStart:
+		*why = fmt.Sprintf("it ends at offset %d but started at %d", t.end, pl.o.LogStart)
 	case snapshot > t.end:
 		*why = fmt.Sprintf("it ends at offset %d but has a producer snapshot at %d", t.end, snapshot)
-	case snapshot < t.end && t.end > sv.o.LogStart && t.end > sv.segments[0].base:
+	case snapshot < t.end && t.end > pl.o.LogStart && t.end > pl.segments[0].base:
 		*why = "it lacks the producer snapshot of a clean shutdown, as a copy from a running broker does"
 	case !closed.IsZero() && !closed.Same(last):
 		*why = fmt.Sprintf("its last batch is not the one at offset %d with which it was closed", closed.Base)
 	default:
-		v.closed = true
-		v.last = last
-		v.synced = t.end
+		plan.closed = true
+		plan.last = last
+		plan.synced = t.end
 	}
 	// Suppose that an old backup was copied over the directory. The checkpoints and some segments are
 	// old, but the last segment still has the snapshot of the later stop, which synced all before it.
 	// What is missing in between is then repaired, and the good segments after it are not cut off.
-	if n := len(sv.segments); n > 0 && snapshot > sv.segments[n-1].base && (snapshot > t.end || (snapshot == t.end && t.whole)) {
-		v.synced = max(v.synced, snapshot)
+	if n := len(pl.segments); n > 0 && snapshot > pl.segments[n-1].base && (snapshot > t.end || (snapshot == t.end && t.whole)) {
+		plan.synced = max(plan.synced, snapshot)
 	}
 	return nil
 }
@@ -235,47 +240,47 @@ func (sv *survey) judgeCleanStop() error {
 // The comparison is skipped if the log was closed cleanly, has batches in its active segment, and has no
 // gap. A batch that disagrees then more likely has a damaged header, which a check settles with another
 // replica.
-func (sv *survey) compareLastEpoch() (mismatch string, err error) {
-	n := len(sv.segments)
-	if !sv.o.Replicated || n == 0 || (sv.verdict.closed && sv.segments[n-1].size > 0 && len(sv.report.Gaps) == 0) {
+func (pl *planner) compareLastEpoch() (mismatch string, err error) {
+	n := len(pl.segments)
+	if !pl.o.Replicated || n == 0 || (pl.recovery.closed && pl.segments[n-1].size > 0 && len(pl.report.Gaps) == 0) {
 		return "", nil
 	}
-	t, err := sv.tailBefore(sv.verdict.scanFrom)
+	t, err := pl.tailBefore(pl.recovery.scanFrom)
 	h := &t.last
 	// restoreEarlyEpochs reads what the file lacks at its start.
-	stored := sv.epochs.at(h.LastOffset())
-	if err != nil || h.Magic < record.MagicV2 || h.LastOffset() < sv.o.LogStart || stored < 0 || h.LeaderEpoch <= stored {
+	stored := pl.epochs.at(h.LastOffset())
+	if err != nil || h.Magic < record.MagicV2 || h.LastOffset() < pl.o.LogStart || stored < 0 || h.LeaderEpoch <= stored {
 		return "", err
 	}
 	return fmt.Sprintf("its leader epochs lack epoch %d of offset %d, as in a copy from a running broker", h.LeaderEpoch, h.BaseOffset), nil
 }
 
 // tailBefore returns the tail of the first n segments. Its last batch can be before empty ones.
-func (sv *survey) tailBefore(n int) (t tail, err error) {
+func (pl *planner) tailBefore(n int) (t tail, err error) {
 	if n == 0 {
-		return tail{end: sv.o.LogStart, whole: true}, nil
+		return tail{end: pl.o.LogStart, whole: true}, nil
 	}
 	i := n - 1
-	for i > 0 && sv.segments[i].size == 0 {
+	for i > 0 && pl.segments[i].size == 0 {
 		i--
 	}
-	v := sv.view(i)
+	v := pl.view(i)
 	t, err = v.tail()
 	if i < n-1 {
-		t.end = sv.segments[n-1].base
+		t.end = pl.segments[n-1].base
 		t.whole = true
 	}
 	return t, err
 }
 
 // view is the i-th segment, as its files have it.
-func (sv *survey) view(i int) view {
-	s := sv.segments[i]
-	next := max(s.base, sv.o.RecoveryPoint) // a guess
-	if i+1 < len(sv.segments) {
-		next = sv.segments[i+1].base
+func (pl *planner) view(i int) view {
+	s := pl.segments[i]
+	next := max(s.base, pl.o.RecoveryPoint) // a guess
+	if i+1 < len(pl.segments) {
+		next = pl.segments[i+1].base
 	}
-	return sealedView(sv.o.Env, sv.o.Dir, s, next)
+	return sealedView(pl.o.Env, pl.o.Dir, s, next)
 }
 
 // tail is how a segment ends, as far as its headers lead.
