@@ -9,7 +9,7 @@ import (
 // Invariant names a property that every run checks.
 type Invariant string
 
-// The invariants. docs/design/simulation.md explains each.
+// The invariants. docs/design/simulation.md explains those that need more than their name.
 const (
 	OneLeaderPerEpoch   Invariant = "one leader per epoch"
 	DurableElection     Invariant = "epochs and votes are durable"

@@ -1,6 +1,6 @@
 // Package runner runs a Barnabas cluster on the machines of package rig, injects faults
 // while the clients of package workload use it, and reports what it tried and found.
-// docs/design/fault-runner.md describes the faults, the budget and the checks.
+// docs/design/fault-runner.md describes the budget and the checks.
 //
 // A run is a sequence of rounds. The faults of a round overlap, and each heals itself. A
 // lasting fault has a round to itself, is checked while it lasts, and ends by an operator's remedy. The
