@@ -49,6 +49,8 @@ func (o object) isPrintedRecord() bool {
 
 func (o object) isKcats() bool { return o.has("payload", "offset") }
 
+func (o object) hasValueAndMore() bool { return o.has("value", "key") || o.has("value", "headers") }
+
 // isOldDownload also recognizes a line whose member problem was removed, by a format that no Writer gives such a value.
 func (o object) isOldDownload() bool {
 	if o.has("topic") || !o.has("offset", "keyFormat", "valueFormat") {
@@ -87,10 +89,17 @@ func Resemblance(text []byte) string {
 		return "a record that kcat -J has printed"
 	case o.isPrintedRecord():
 		return "a record that rpk or a similar tool has printed"
-	case o.has("value", "key"), o.has("value", "headers"):
+	case o.hasValueAndMore():
 		return "a whole record"
 	}
 	return ""
+}
+
+// IsAmbiguous reports whether a line with a Resemblance must not become a value unless the user says so. Release 0.4
+// stored the other such lines as values, and scripts can rely on that.
+func IsAmbiguous(text []byte) bool {
+	o := membersOf(text)
+	return o.isKcats() || o.hasValueAndMore()
 }
 
 // kcatLine is a line of kcat -J.

@@ -21,8 +21,12 @@ import (
 type parser struct {
 	reader *recordline.Reader
 	// input is text, json or raw, or empty until the first line has decided.
-	input          string
-	detected       bool   // whether the first line has decided
+	input string
+	// warnOfRecord reports a whole record among lines that were detected as text. It is nil if an option has
+	// chosen the format, and after the warning.
+	warnOfRecord func(format string, args ...any)
+	// indented is set once an object of several lines has been read.
+	indented       bool
 	key, separator []byte // nil if not given
 	headers        []client.Header
 	tombstones     bool
@@ -51,6 +55,9 @@ func newParser(c *short.Call) (_ *parser, err error) {
 			return nil, short.Usagef("--key-separator must not be empty, and cannot be combined with --key or with another --input than text")
 		}
 		p.input = "text"
+	}
+	if p.input == "" {
+		p.warnOfRecord = c.Warnf
 	}
 	p.headers, err = parseHeaders(c)
 	if err != nil {
@@ -93,8 +100,9 @@ func (p *parser) parse(ctx context.Context, line []byte) (record client.Producer
 			return record, err
 		}
 	}
-	if p.detected && p.input == "text" && bytes.HasPrefix(line, []byte(`{"topic":`)) && recordline.IsWritten(line) {
-		return record, doubt{errors.New("it is a whole record, but the first line was text and has been sent as a value; -i json reads records, and -i text stores each line as a value")}
+	watchesForRecords := p.warnOfRecord != nil && p.input == "text"
+	if watchesForRecords && bytes.HasPrefix(line, []byte(`{"topic":`)) && recordline.IsWritten(line) {
+		p.warnThatRecordsBecomeValues("The first line is text, but a later one is a whole record")
 	}
 	isTombstone := len(line) == 0 && p.tombstones && p.separator == nil && p.input != "json"
 	switch {
@@ -133,18 +141,26 @@ type doubt struct{ error }
 
 // detectInput sets the format that the first line has.
 func (p *parser) detectInput(line []byte) error {
-	p.detected = true
+	resemblance := recordline.Resemblance(line)
 	switch trimmed := string(bytes.TrimSpace(line)); {
 	case recordline.IsWritten(line):
 		p.input = "json"
-	case recordline.Resemblance(line) != "":
-		return doubt{fmt.Errorf("it may be %s; -i json reads its key and value, and -i text stores each line as a value", recordline.Resemblance(line))}
+	case resemblance != "" && (p.indented || recordline.IsAmbiguous(line)):
+		return doubt{fmt.Errorf("it may be %s; -i json reads its key and value, and -i text stores each line as a value", resemblance)}
+	case resemblance != "":
+		p.input = "text"
+		p.warnThatRecordsBecomeValues("The first line may be " + resemblance)
 	case trimmed == "{" || trimmed == "[":
 		return doubt{errors.New("the JSON has several lines; jq -c puts each on one line, and -i raw stores all input as one value")}
 	default:
 		p.input = "text"
 	}
 	return nil
+}
+
+func (p *parser) warnThatRecordsBecomeValues(observation string) {
+	p.warnOfRecord("%s. Each line is stored whole, as a value. -i json reads a line's key and value instead, and -i text ends this warning.", observation)
+	p.warnOfRecord = nil
 }
 
 func (p *parser) parseText(ctx context.Context, line []byte) (record client.ProducerRecord, err error) {

@@ -144,9 +144,19 @@ func TestAnIDThatIsNotTranslatedGetsAWarning(t *testing.T) {
 	}
 }
 
-func TestRecordsAfterALineOfTextDoNotBecomeValues(t *testing.T) {
-	const line = `{"topic":"t","value":"v","valueFormat":"text"}` + "\n"
-	if stdout, stderr, exit := start(t).run(produce.Command(), "# export\n"+line+line, "t"); exit != 1 || !strings.HasPrefix(stdout, "Stored 1 record") || !strings.Contains(stderr, "line 2") {
-		t.Errorf("exit %d: %s%s", exit, stdout, stderr)
+// Release 0.4 stored these lines as values, so they get a warning and no refusal.
+func TestRecordsDoNotBecomeValuesInSilence(t *testing.T) {
+	const written = `{"topic":"t","value":"v","valueFormat":"text"}` + "\n"
+	const printed = `{"topic":"t","value":"v","timestamp":3,"partition":0,"offset":0}` + "\n"
+	c := start(t)
+	c.expectWarning("# export\n"+written+written, "t", "a later one is a whole record", "-i json")
+	c.expectWarning(printed+printed, "t", "rpk", "-i json")
+	c.expectWarning(printed+written, "t -i text")
+	if got := c.read("t", 7); string(got[2].Value)+"\n" != written || string(got[4].Value)+"\n" != printed {
+		t.Errorf("stored %q and %q", got[2].Value, got[4].Value)
+	}
+	const indented = "{\n  \"value\": \"v\",\n  \"partition\": 0,\n  \"offset\": 0\n}\n"
+	if _, stderr, exit := c.run(produce.Command(), indented, "t"); exit != 1 || !strings.Contains(stderr, "rpk") {
+		t.Errorf("an indented record: exit %d: %s", exit, stderr)
 	}
 }
