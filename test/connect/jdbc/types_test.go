@@ -292,12 +292,12 @@ func TestDebeziumTypesCreateAndFillColumns(t *testing.T) {
 }
 
 // The Java driver reports money as a DOUBLE, which Confluent's source reads as a float64. It fails from $1,000.00 on.
-func TestMoneyIsPolledAsADouble(t *testing.T) {
+func TestMoneyCanBePolledAsADouble(t *testing.T) {
 	onEach(t, func(d db) {
 		d.sql("CREATE TABLE t (id serial PRIMARY KEY, price money NOT NULL); INSERT INTO t (price) VALUES (12.25), (-0.05), (1234567.5), (92233720368547758.07)")
 		for _, settings := range [][]string{{"mode=bulk"}, {"mode=bulk", "query=SELECT * FROM t"}, {"mode=incrementing", "incrementing.column.name=id"}} {
 			worker := new(connectortest.Source)
-			d.pollFor(worker, d.openSource(worker, append(settings, "topic.prefix=p", "poll.interval.ms=3600000")...), 4)
+			d.pollFor(worker, d.openSource(worker, append(settings, "topic.prefix=p", "poll.interval.ms=3600000", "money.mapping=double")...), 4)
 			var got []string
 			for _, r := range worker.Records {
 				price, _ := r.Value.Get("price")
@@ -311,6 +311,20 @@ func TestMoneyIsPolledAsADouble(t *testing.T) {
 			if strings.Join(got, " ") != "12.25 -0.05 1.2345675e+06 9.223372036854776e+16" || len(worker.Altered) != 1 {
 				d.Errorf("%q: got %q, altered %q", settings, got, worker.Altered)
 			}
+		}
+	}, "postgresql")
+}
+
+// A schema registry would reject another type for a connector that an earlier release has run.
+func TestMoneyIsPolledAsOptionalTextByDefault(t *testing.T) {
+	onEach(t, func(d db) {
+		d.sql("CREATE TABLE t (price money NOT NULL); INSERT INTO t VALUES (12.25)")
+		worker := new(connectortest.Source)
+		d.pollFor(worker, d.openSource(worker, "mode=bulk", "topic.prefix=p", "poll.interval.ms=3600000"), 1)
+		price, _ := worker.Records[0].Value.Get("price")
+		schema := worker.Records[0].Value.Schema().Fields()[0].Schema
+		if schema.Type() != connect.String || !schema.Optional() || price.Text() != "$12.25" {
+			d.Errorf("got %s of the type %v, optional: %v", show(price), schema.Type(), schema.Optional())
 		}
 	}, "postgresql")
 }

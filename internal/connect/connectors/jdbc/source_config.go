@@ -28,6 +28,7 @@ type sourceConnector struct {
 	initial, initialID                            int64
 	validateNonNull, precisionMapping             bool
 	numericMapping, granularity, isolation        string
+	moneyMapping                                  string
 	pollInterval, tablePollInterval, delay        time.Duration
 	batchRows                                     int
 	whitelist, blacklist, include, exclude        []string
@@ -74,6 +75,8 @@ func (c *sourceConnector) Define(k *connect.Keys) {
 	k.String(&c.numericMapping, "numeric.mapping", "", "Which NUMERIC columns of PostgreSQL become integers or doubles instead of decimals.").
 		OneOf("", "none", "precision_only", "best_fit", "best_fit_eager_double")
 	k.Bool(&c.precisionMapping, "numeric.precision.mapping", false, "The same as numeric.mapping=precision_only.").Importance("LOW")
+	k.String(&c.moneyMapping, "money.mapping", "string", "The type of PostgreSQL's money columns: the server's text, such as $12.25, or a double as in Confluent's connector.").
+		OneOf("string", "double").Importance("LOW")
 	k.String(&c.granularity, "timestamp.granularity", "connect_logical", "The type of timestamps. connect_logical keeps milliseconds.").
 		OneOf("connect_logical", "micros_long", "micros_string", "micros_iso_datetime_string", "nanos_long", "nanos_string", "nanos_iso_datetime_string")
 	k.NoEffect(reopens, "query.retry.attempts")

@@ -36,7 +36,7 @@ func (c *sourceConnector) newRowDecoder(name string, columns []dialect.Column) (
 	for _, column := range columns {
 		field, decode := c.mapColumn(d, column)
 		// Confluent's connector leaves out columns of other types; as optional fields they are a compatible addition.
-		omittedByConfluent := column.Kind == dialect.KindOther && column.Variant != dialect.VariantMoney
+		omittedByConfluent := column.Kind == dialect.KindOther && !c.isMoneyAsDouble(column)
 		field.Optional = !column.NotNull || omittedByConfluent
 		if c.db.ZeroDatesAsNull && (column.Kind == dialect.KindDate || column.Kind == dialect.KindTimestamp || column.Kind == dialect.KindYear) {
 			field.Optional = true
@@ -76,9 +76,14 @@ func (d *rowDecoder) keep(grown []byte) []byte {
 	return added
 }
 
+// isMoneyAsDouble applies money.mapping. Its default is text, because earlier releases have registered that schema.
+func (c *sourceConnector) isMoneyAsDouble(column dialect.Column) bool {
+	return column.Variant == dialect.VariantMoney && c.moneyMapping == "double"
+}
+
 // mapColumn follows the mapping of Confluent's connector with the vendors' drivers.
 func (c *sourceConnector) mapColumn(d *rowDecoder, column dialect.Column) (connect.SchemaSpec, fieldDecoder) {
-	if column.Variant == dialect.VariantMoney {
+	if c.isMoneyAsDouble(column) {
 		return connect.SchemaSpec{Type: connect.Float64}, d.decodeMoney(column)
 	}
 	switch c.numericKind(column) {
