@@ -44,7 +44,7 @@ func followProfile(name string, args []string) ([]string, error) {
 	case name != "connect":
 		return append(slices.Clone(args), "--profile", cluster.Name), nil
 	case !cluster.IsLocal():
-		return nil, fmt.Errorf("the profile %s is chosen, and a profile has no Connect worker; add --url", cluster.Name)
+		return nil, fmt.Errorf("the profile %s is chosen, and profiles do not store the address of Connect; add --url with the address of a worker", cluster.Name)
 	}
 	return args, nil
 }

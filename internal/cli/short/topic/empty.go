@@ -94,6 +94,7 @@ func checkEmptiable(ctx context.Context, admin *tool.Admin, topics []kmsg.Metada
 			err := fmt.Errorf("%s has cleanup.policy=compact, so Kafka refuses to delete its records", *t.Topic)
 			refusals = append(refusals, tool.WithHint(short.WithExit(short.ExitConflict, err),
 				"Run barnabas topic alter %s --set cleanup.policy=compact,delete, empty it, and set cleanup.policy=compact again. "+
+					"Until that last step, retention also deletes old records. "+
 					"Consumers get no tombstones, so they keep the keys that they have read.", *t.Topic))
 		}
 	}
