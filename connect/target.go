@@ -62,7 +62,7 @@ type Refusal struct {
 	ByContent bool
 	// Retries is how often to write the record again, and Backoff returns the wait after its nth
 	// failure, from 1. Without Backoff the wait is a second. A record gets fewer attempts if their time
-	// passes while others are retried, and only one if it has waited behind a bad record with its key.
+	// passes while others are retried, and at most one retry if a bad record with its key has just been skipped.
 	Retries int
 	Backoff func(n int) time.Duration
 	// ReportEarly makes the record a dead letter after Retries, even if no later record has been

@@ -49,19 +49,32 @@ func (o origin) option() string {
 	return "--at " + formatExactTime(time.UnixMilli(o.At))
 }
 
+// pointOf returns the number of the point from which a topic was restored. For a cut by time, that is the point
+// to which the cut added records, or 0 if the journal does not have it.
+func (a *archive) pointOf(ctx context.Context, o origin) (int64, error) {
+	if o.At == 0 || a.journal == nil {
+		return o.Point, nil
+	}
+	base, err := a.journal.At(ctx, o.lastInstant())
+	if isGone(err) {
+		return 0, nil
+	}
+	return base.Number, err
+}
+
 // findPointsOfCuts sets the points of the earlier runs whose topic ids have only a time.
 func (p *Plan) findPointsOfCuts(ctx context.Context) error {
 	points := map[kafka.TimestampMs]int64{}
 	for name, run := range p.earlier {
-		if run.At == 0 || p.archive.journal == nil {
+		if run.At == 0 {
 			continue
 		}
 		if _, known := points[run.At]; !known {
-			base, err := p.archive.journal.At(ctx, run.lastInstant())
-			if err != nil && !isGone(err) {
+			number, err := p.archive.pointOf(ctx, run.origin)
+			if err != nil {
 				return err
 			}
-			points[run.At] = base.Number
+			points[run.At] = number
 		}
 		run.Point = points[run.At]
 		p.earlier[name] = run

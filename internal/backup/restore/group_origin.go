@@ -63,11 +63,16 @@ func (p *GroupPlan) reportUnrelatedTopic(g *Group, saved state.Topic) {
 func (p *GroupPlan) followImports(ctx context.Context, id, wanted state.ID, placements []*placement) (ancestor state.ID, from point, err error) {
 	for newer := int64(math.MaxInt64); id != wanted; newer = from.Number {
 		o, imported := originOf(kafka.UUID(id))
-		// Each step must lead to an older point. A number that is not lower belongs to another backup.
-		if !imported || o.Point >= newer {
+		if !imported {
 			break
 		}
-		from, err = p.load(ctx, o.Point)
+		var number int64
+		number, err = p.archive.pointOf(ctx, o)
+		// Each step must lead to an older point. A number that is not lower belongs to another backup.
+		if err != nil || number >= newer {
+			return id, from, err
+		}
+		from, err = p.load(ctx, number)
 		if err != nil {
 			return id, from, err
 		}

@@ -204,6 +204,24 @@ func TestAGroupIsRestoredInTopicsThatKeptTheirOffsets(t *testing.T) {
 	other.wantOffsets("billing", "")
 }
 
+func TestAGroupIsRestoredInATopicThatWasRestoredToATimeInAnOutage(t *testing.T) {
+	t.Parallel()
+	s := startPlainSite(t)
+	s.create("orders", 1)
+	s.write("orders", "a")
+	s.commit("billing", "orders", 1)
+	last := s.stopBackup()
+	s.writeAt("orders", "b", 50)
+	s.writeAt("orders", "bad", 20)
+	s.copyAll()
+
+	other := startPlainSite(t)
+	other.restore(s, "--topic orders --skip-offsets --execute"+atMinutesAgo(30), 0)
+	other.wantRecords("orders", "0:a 1:b")
+	other.restore(s, fmt.Sprint("--group billing --execute --generation ", last.Number), 0)
+	other.wantOffset("billing", "orders", 1)
+}
+
 func TestAGroupIsRestoredInATieredTopic(t *testing.T) {
 	t.Parallel()
 	old := startSite(t)
