@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -94,5 +95,30 @@ func TestOnlyTheEnabledTLSVersionsAreOffered(t *testing.T) {
 		if c := ReadTLS(NewSettings(map[string]string{"ssl.enabled.protocols": enabled})).Server(); [2]uint16{c.MinVersion, c.MaxVersion} != want {
 			t.Errorf("%s: from %x to %x", enabled, c.MinVersion, c.MaxVersion)
 		}
+	}
+}
+
+func TestCipherSuitesThatGoLacksAreLeftOutUnlessNoneIsLeft(t *testing.T) {
+	const lacking = "TLS_DHE_RSA_WITH_AES_128_GCM_SHA256"
+	var logged bytes.Buffer
+	log := slog.New(slog.NewTextHandler(&logged, nil))
+
+	s := NewSettings(map[string]string{"ssl.cipher.suites": lacking + ",TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384"})
+	offered := ReadTLS(s).Server().CipherSuites
+	if !slices.Equal(offered, []uint16{tls.TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384}) {
+		t.Errorf("the offered suites are %x", offered)
+	}
+	// These settings name no key store, which must be their only error.
+	if err := s.Finish(log); err == nil || err.Error() != "ssl.keystore.location: an https listener needs it" {
+		t.Errorf("a list with one supported suite gives %v", err)
+	}
+	if !strings.Contains(logged.String(), lacking) {
+		t.Errorf("no warning names the suite that is left out: %q", &logged)
+	}
+
+	s = NewSettings(map[string]string{"ssl.cipher.suites": lacking})
+	ReadTLS(s)
+	if err := s.Finish(log); err == nil || !strings.Contains(err.Error(), lacking) {
+		t.Errorf("a list without a supported suite gives %v", err)
 	}
 }

@@ -21,6 +21,8 @@ import (
 type Settings struct {
 	rest map[string]string
 	errs []error
+	// leftOutSuites are the items of ssl.cipher.suites that crypto/tls lacks.
+	leftOutSuites []string
 }
 
 // NewSettings returns the Settings for properties, with references to config providers resolved.
@@ -143,6 +145,9 @@ func (s *Settings) Finish(log *slog.Logger) error {
 	}
 	if stray := len(s.rest) - len(keys); stray > 0 {
 		log.Warn("lines without a value are ignored; they are not shown, since one may be a secret that was wrapped onto its own line", "lines", stray)
+	}
+	if len(s.leftOutSuites) > 0 {
+		log.Warn("some of ssl.cipher.suites are not supported and are left out", "suites", s.leftOutSuites)
 	}
 	return errors.Join(s.errs...)
 }

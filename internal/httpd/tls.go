@@ -36,6 +36,7 @@ func ReadTLS(s *Settings) *certs.HTTPS {
 
 func openStores(s *Settings, base *tls.Config) (*certs.HTTPS, error) {
 	readProtocols(s, base)
+	readCipherSuites(s, base)
 	return certs.OpenHTTPS(certs.Files{
 		KeyStore: s.Text("ssl.keystore.location", ""), KeyStorePassword: s.Text("ssl.keystore.password", ""), KeyPassword: s.Text("ssl.key.password", ""),
 		TrustStore: s.Text("ssl.truststore.location", ""), TrustStorePassword: s.Text("ssl.truststore.password", ""),
@@ -73,13 +74,25 @@ func readProtocols(s *Settings, c *tls.Config) {
 	case !tls13:
 		c.MaxVersion = tls.VersionTLS12
 	}
-	// Go applies the list to TLS 1.2 only; the suites of TLS 1.3 are all secure.
+}
+
+// readCipherSuites reads ssl.cipher.suites. Go applies the list to TLS 1.2 only; the suites of TLS 1.3 are all secure.
+//
+// Lists that were written for Java often have suites that crypto/tls lacks, and offering fewer is safe. But if none
+// is left, crypto/tls would offer its defaults, which the list may have been meant to exclude.
+func readCipherSuites(s *Settings, c *tls.Config) {
+	suites := tls.CipherSuites()
+	var unsupported []string
 	for _, name := range s.List("ssl.cipher.suites", "") {
-		suites := tls.CipherSuites()
 		if i := slices.IndexFunc(suites, func(suite *tls.CipherSuite) bool { return strings.EqualFold(suite.Name, name) }); i >= 0 {
 			c.CipherSuites = append(c.CipherSuites, suites[i].ID)
 		} else {
-			s.Fail(fmt.Errorf("ssl.cipher.suites: %q is not a supported suite", name))
+			unsupported = append(unsupported, name)
 		}
 	}
+	if len(c.CipherSuites) == 0 && len(unsupported) > 0 {
+		s.Fail(fmt.Errorf("ssl.cipher.suites: none of %q is a supported suite; add one with ECDHE, or remove the key", unsupported))
+		return
+	}
+	s.leftOutSuites = unsupported
 }
