@@ -3,6 +3,7 @@ package oracle
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -432,19 +433,27 @@ func txnCommitted(s *Session, v int16) {
 			}
 		}
 	}
+	// A marker carries the node's time, and ListOffsets at -3 returns the first record with the highest timestamp.
+	// So that the answer does not depend on the node's speed, each marker gets a millisecond of its own.
+	end := func(c *txnClient, commit bool) {
+		c.end(5, commit)
+		for written := time.Now().UnixMilli(); time.Now().UnixMilli() <= written; {
+			time.Sleep(100 * time.Microsecond)
+		}
+	}
 	produce(p.Conn, t.name, 0, good)
 	p.write(12, t, 0, 0, 1)
 	q.write(12, t, 0, 0, 2)
 	produce(p.Conn, t.name, 0, good)
 	committed()
-	q.end(5, false)
+	end(q, false)
 	committed()
 	q.write(12, t, 0, 0, 1)
-	p.end(5, false)
+	end(p, false)
 	p.write(12, t, 0, 0, 1)
-	p.end(5, true)
+	end(p, true)
 	committed()
-	q.end(5, true)
+	end(q, true)
 	committed()
 }
 
