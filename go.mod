@@ -2,7 +2,7 @@ module barnabas
 
 go 1.26.0
 
-toolchain go1.26.8
+toolchain go1.26.12
 
 require (
 	cel.dev/cel-go v0.33.5

@@ -2,7 +2,7 @@ module barnabas/bench
 
 go 1.26.0
 
-toolchain go1.26.8
+toolchain go1.26.12
 
 require (
 	barnabas/test/chaos v0.0.0

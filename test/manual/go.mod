@@ -2,7 +2,7 @@ module barnabas/test/manual
 
 go 1.26.0
 
-toolchain go1.26.8
+toolchain go1.26.12
 
 require (
 	barnabas v0.0.0

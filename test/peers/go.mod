@@ -2,7 +2,7 @@ module barnabas/test/peers
 
 go 1.26.0
 
-toolchain go1.26.8
+toolchain go1.26.12
 
 require (
 	github.com/dlclark/regexp2/v2 v2.15.0 // indirect
