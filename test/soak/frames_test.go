@@ -125,6 +125,11 @@ func startHealthyClient(t *testing.T, address string) *healthyClient {
 	if err != nil {
 		t.Fatal(err)
 	}
+	// The first write opens the client's connections. A flood from the same address may leave none for it later.
+	if err := cl.ProduceSync(testwait.Context(t), kgo.StringRecord("healthy")).FirstErr(); err != nil {
+		cl.Close()
+		t.Fatal(err)
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	h := &healthyClient{cancel: cancel}
 	h.done.Go(func() {
