@@ -31,7 +31,7 @@ func TestLimitsBeforeAuthenticationAdmitLargeLogins(t *testing.T) {
 				withSASL(0)(o)
 				o.MaxFrameAuth = c.maxFrame
 				if c.retry {
-					o.Listeners[0].TLS.CurvePreferences = []tls.CurveID{tls.CurveP384}
+					o.Listeners[0].TLS.CurvePreferences = []tls.CurveID{tls.CurveP256}
 				}
 			})
 			own := config.Certificates[0]
@@ -40,6 +40,10 @@ func TestLimitsBeforeAuthenticationAdmitLargeLogins(t *testing.T) {
 			config.MaxVersion = c.version
 			config.Certificates = []tls.Certificate{own}
 			config.DynamicRecordSizingDisabled = true
+			if c.retry {
+				// With these groups, the client sends no key share for P-256, so the server must ask for one.
+				config.CurvePreferences = []tls.CurveID{tls.X25519MLKEM768, tls.X25519, tls.CurveP256}
+			}
 			session := tls.Client(fragmented{Conn: s.dial(t).Conn, random: rand.New(rand.NewPCG(3, 4))}, config)
 			client := &client{Conn: session, t: t}
 			client.handshake(1, "A")
