@@ -25,6 +25,9 @@ var (
 	setAsideAdvice = regexp.MustCompile(`storage set-aside --config \S+ --topic `)
 )
 
+// undecidedReason is the part of a broker's reason that tells diverged logs from contradicting ones.
+const undecidedReason = "no stored high watermark proves"
+
 // conflict is a partition that waits for an operator.
 type conflict struct {
 	partition string
@@ -42,7 +45,7 @@ func parseConflicts(line []byte, known []partition) (found []conflict) {
 	for _, at := range slices.Backward(partitionName.FindAllIndex(line, -1)) {
 		name := string(line[at[0]:at[1]])
 		if slices.ContainsFunc(known, func(p partition) bool { return p.String() == name }) {
-			found = append(found, conflict{partition: name, undecided: bytes.Contains(line[at[1]:end], []byte("no stored high watermark says"))})
+			found = append(found, conflict{partition: name, undecided: bytes.Contains(line[at[1]:end], []byte(undecidedReason))})
 			end = at[0]
 		}
 	}

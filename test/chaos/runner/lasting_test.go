@@ -50,7 +50,9 @@ func TestLossReportsNeedACause(t *testing.T) {
 func TestConflictsAreToldApartByTheirReasons(t *testing.T) {
 	known := []partition{{topic: "table", index: 1}, {topic: "classic-inputs", index: 2}}
 	const line = `level=ERROR msg="their logs contradict each other; run barnabas storage set-aside --config FILE --topic TOPIC --partition N --execute" ` +
-		`first="table-1 (they have different batches), classic-inputs-2 (they diverge, and no stored high watermark says whether either was committed)"`
+		`first="table-1 (the batch at offset 9 on broker 2 is of another history than the one here), ` +
+		`classic-inputs-2 (the log of broker 3 diverges from the leader's at offset 100 with an earlier epoch, ` +
+		`and no stored high watermark proves that its records were never committed)"`
 	want := []conflict{{partition: "classic-inputs-2", undecided: true}, {partition: "table-1"}}
 	if got := parseConflicts([]byte(line), known); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
