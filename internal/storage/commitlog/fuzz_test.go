@@ -171,7 +171,17 @@ func FuzzOpen(f *testing.F) {
 		}
 		must(t, fx.log.AppendRaft(max(0, fx.log.LatestEpoch()), 0, []record.Batch{batch(2, 1)}, out))
 		end := fx.log.LogEnd()
-		slice, err := fx.log.Snapshot().Read(ReadRequest{From: end - 1, UpTo: end, MaxBytes: 1 << 20})
+		request := ReadRequest{From: end - 1, UpTo: end, MaxBytes: 1 << 20}
+		suspected := false
+		fx.env.Suspect = func(string, kafka.Offset) { suspected = true }
+		slice, err := fx.log.Snapshot().Read(request)
+		if suspected && errors.Is(err, ErrDamaged) && !isBadEntry(err) {
+			// A log that was closed cleanly is not scanned, so a wrong base offset can lie before the new
+			// batch. The check that the read has asked for must make that batch readable.
+			_, err = new(Checker).Check(fx.log, checkOptions(kafka.NoLeaderEpoch))
+			must(t, err)
+			slice, err = fx.log.Snapshot().Read(request)
+		}
 		if err == nil {
 			bytesOf(t, slice)
 		} else if !isBadEntry(err) {
