@@ -64,10 +64,13 @@ func start(t testing.TB, h handlerFunc, change func(*Options)) *testServer {
 		if err := s.Close(); err != nil {
 			t.Error(err)
 		}
+		if t.Failed() {
+			return
+		}
+		// Close does not wait for goroutines that a handler started. One of them may still be inside Reply,
+		// about to return its request's memory, when another has already written its response.
 		for _, l := range s.listeners {
-			if used := l.options.Budget.Used(); used != 0 && !t.Failed() {
-				t.Errorf("%d bytes of the budget are not returned", used)
-			}
+			testwait.Equal(t, "all bytes of the budget to be returned", 0, l.options.Budget.Used)
 		}
 	})
 	return ts
