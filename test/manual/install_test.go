@@ -158,6 +158,9 @@ func TestAnotherModuleUsesThePackages(t *testing.T) {
 	out := bash(t, t.TempDir(), `git init -q --initial-branch=main barnabas
 git -C "$ROOT" archive HEAD | tar -x -C barnabas # the checkout may be shallow
 git -C barnabas add --force .
+# With this many new files, a commit starts a repack in the background, which would outlive the test.
+git -C barnabas config gc.auto 0
+git -C barnabas config maintenance.auto false
 git -C barnabas -c user.name=test -c user.email=test@example.com commit -qm tree
 # Git reads the README's URL from that directory, and may use no network.
 export GIT_CONFIG_COUNT=4 GIT_CONFIG_KEY_2=protocol.allow GIT_CONFIG_VALUE_2=never GIT_CONFIG_KEY_3=protocol.file.allow GIT_CONFIG_VALUE_3=always
