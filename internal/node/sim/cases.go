@@ -10,12 +10,13 @@ import (
 // The rare cases that have pinned seeds, as keys of Result.Counts. Counting one draws no random
 // number and schedules no event, so it shifts no run.
 const (
-	caseTornCopy         = "copy opened with a torn batch"
-	caseLateStart        = "copy starts above the checkpointed log start"
-	caseInheritedEpoch   = "copy with uncommitted records inherits an epoch"
-	caseSecondStart      = "restored last leader starts twice"
-	caseTruncationInTear = "truncation inside a tear below the high watermark"
-	caseReplacedLeader   = "follower truncates for a replaced leader"
+	caseTornCopy             = "copy opened with a torn batch"
+	caseLateStart            = "copy starts above the checkpointed log start"
+	caseInheritedEpoch       = "copy with uncommitted records inherits an epoch"
+	caseSecondStart          = "restored last leader starts twice"
+	caseTruncationInTear     = "truncation inside a tear below the high watermark"
+	caseReplacedLeader       = "follower truncates for a replaced leader"
+	caseCopiedAgainAfterFork = "committed batch dropped to be copied again after an unclean election"
 )
 
 // restoredCopy is a partition directory that an operator has put back. It is zero if there is none.

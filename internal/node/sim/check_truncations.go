@@ -71,7 +71,7 @@ func (p *process) noteDropReport(line string) {
 func (c *recordChecker) checkDropReports(p *process) {
 	for _, b := range p.dropped {
 		h := c.partitions[b.number]
-		if !h.forked && h.committed.contains(b.batch) {
+		if c.isStillCommitted(b) {
 			continue
 		}
 		c.w.counts["acknowledged batch truncated"]++
@@ -91,4 +91,19 @@ func (c *recordChecker) checkDropReports(p *process) {
 	}
 	p.dropped = nil
 	p.dropReports = nil
+}
+
+// isStillCommitted reports whether a batch that one replica has dropped is committed in the partition.
+// The checker's own history stops growing at an unclean election. From then on the evidence is that the
+// leader has the very same batch in its local log, below its high watermark.
+func (c *recordChecker) isStillCommitted(b partitionBatch) bool {
+	if h := c.partitions[b.number]; !h.forked {
+		return h.committed.contains(b.batch)
+	}
+	leader := c.w.leaderMirror(b.number)
+	committed := leader.entries.contains(b.batch) && b.batch.next <= leader.highWatermark
+	if committed {
+		c.w.counts[caseCopiedAgainAfterFork]++
+	}
+	return committed
 }

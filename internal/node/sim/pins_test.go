@@ -17,6 +17,7 @@ var (
 	tornCopies      = family{test: "TestTornCopies", draw: NewTornCopyScenario}
 	divergedCopies  = family{test: "TestDivergedCopies", draw: NewDivergedCopyScenario}
 	doubleFailovers = family{test: "TestDoubleFailovers", draw: NewDoubleFailoverScenario}
+	tieredTopics    = family{test: "TestTiered", draw: NewTieredScenario}
 )
 
 // pins are seeds that reach a rare case, in which the product or a checker was once wrong.
@@ -32,6 +33,7 @@ var pins = []struct {
 	{divergedCopies, 13, caseSecondStart},
 	{divergedCopies, 43, caseTruncationInTear},
 	{doubleFailovers, 1, caseReplacedLeader},
+	{tieredTopics, 1799159704070, caseCopiedAgainAfterFork},
 }
 
 // Any change to the simulated code can shift a run away from its case, so only -reach makes that a failure.
