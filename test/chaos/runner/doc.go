@@ -15,6 +15,7 @@
 //	faults_process.go       freezes, slow nodes, kills and restarts
 //	faults_disk.go          power cuts; full, slow, failing and wiped disks
 //	faults_damage.go        flipped bits, and whether they are repaired
+//	epoch_file.go           which flipped bits of a leader epoch file the batches contradict
 //	faults_space.go         a full disk across an election or a restart
 //	faults_address.go       restarts of relays, and new addresses
 //	faults_operator.go      replaced disks, removed files and restored backups

@@ -36,7 +36,7 @@ func fileKinds() []fileKind {
 		{name: "timeindex", pattern: "*/*.timeindex"},
 		{name: "txnindex", pattern: "*/*.txnindex"},
 		{name: "producer-snapshot", pattern: "*/*.snapshot"},
-		{name: "leader-epochs", pattern: "*/leader-epoch-checkpoint"},
+		{name: "leader-epochs", pattern: "*/" + epochFileName},
 		{name: "partition-metadata", pattern: "*/partition.metadata"},
 		{name: "checkpoint", pattern: "*-checkpoint"},
 		{name: "meta-properties", pattern: "meta.properties", ambiguous: true},
@@ -69,13 +69,13 @@ type damage struct {
 func (k fileKind) flip(in *injection) error {
 	n := in.node
 	if in.rng.IntN(2) == 0 {
-		return k.flipOne(in, func(file string) string { return n.roleFor(in.ctx, file) })
+		return k.flipOne(in, func(file string) string { return n.roleFor(in.ctx, file) }, (*damage).repaired)
 	}
 	signal := in.drawSignal()
 	if err := n.stop(signal); err != nil {
 		return err
 	}
-	if err := k.flipOne(in, func(string) string { return signal.String() + " node" }); err != nil {
+	if err := k.flipOne(in, func(string) string { return signal.String() + " node" }, (*damage).repairedAfterStop); err != nil {
 		return err
 	}
 	if k.ambiguous {
@@ -84,7 +84,7 @@ func (k fileKind) flip(in *injection) error {
 	return n.start()
 }
 
-func (k fileKind) flipOne(in *injection, roleFor func(file string) string) error {
+func (k fileKind) flipOne(in *injection, roleFor func(file string) string, repaired func(*damage) error) error {
 	var files []string
 	for _, dir := range in.node.logDirs() {
 		found, err := k.files(dir)
@@ -100,7 +100,7 @@ func (k fileKind) flipOne(in *injection, roleFor func(file string) string) error
 			return err
 		}
 		if d != nil {
-			in.repaired = d.repaired
+			in.repaired = func() error { return repaired(d) }
 			in.logf("node %d (%s): bit %d of byte %d in %s", in.node.id, role, d.bit, len(d.damaged)-1, strings.TrimPrefix(d.file, in.node.Dir+"/"))
 			in.report.count(in.report.Flips, role)
 			return nil

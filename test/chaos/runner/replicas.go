@@ -39,6 +39,11 @@ func (n *node) segments(p partition) []string {
 	if dir == "" {
 		return nil
 	}
+	return segmentsIn(dir)
+}
+
+// segmentsIn is segments for a replica's directory.
+func segmentsIn(dir string) []string {
 	files, _ := filepath.Glob(filepath.Join(dir, "*.log")) // the pattern is valid
 	return slices.DeleteFunc(files, func(file string) bool {
 		info, err := os.Stat(file)
@@ -164,9 +169,12 @@ func (b storedBatch) checksum() uint32 { return binary.BigEndian.Uint32(b[checks
 // storedLog is the intact batches of a replica.
 type storedLog []storedBatch
 
-// readLog reads each segment of the node's replica up to its first torn or damaged batch.
-func (n *node) readLog(p partition) (log storedLog, err error) {
-	for _, segment := range n.segments(p) {
+// readLog reads the node's replica.
+func (n *node) readLog(p partition) (storedLog, error) { return readSegments(n.segments(p)) }
+
+// readSegments reads each segment up to its first torn or damaged batch.
+func readSegments(segments []string) (log storedLog, err error) {
+	for _, segment := range segments {
 		data, err := os.ReadFile(segment)
 		if err != nil {
 			return nil, err
