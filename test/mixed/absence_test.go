@@ -14,6 +14,9 @@ import (
 
 const absenceTopic = "compacted"
 
+// followerFetchWait is the default of replica.fetch.wait.max.ms.
+const followerFetchWait = 500 * time.Millisecond
+
 // TestNothingReturnsAfterALongAbsence stops a follower while a key is deleted and a transaction is
 // aborted. It returns after the leader has removed the tombstone and the marker, and then leads.
 func TestNothingReturnsAfterALongAbsence(t *testing.T) {
@@ -52,6 +55,9 @@ func testLongAbsence(t *testing.T, barnabas, leading kit.Server) {
 	check(t, transactional.BeginTransaction())
 	put(transactional, "aborted", value)
 	check(t, absent.Stop())
+	// The follower's last fetch may still wait on the leader. If it returned the tombstone, the leader would
+	// take the follower for one that catches up, and keep all tombstones for an hour.
+	time.Sleep(4 * followerFetchWait)
 
 	put(plain, "deleted", nil)
 	check(t, transactional.EndTransaction(t.Context(), kgo.TryAbort))
