@@ -264,9 +264,14 @@ func copyBackupOver(in *injection) error {
 	return err
 }
 
+// copyTree copies a directory and then syncs the copy, as the manual tells an operator to. Without the sync,
+// a power cut in the next round would empty the copied files, and so destroy records below the recovery point.
 func copyTree(from, to string) error {
 	if out, err := exec.Command("cp", "-r", from+"/.", to).CombinedOutput(); err != nil {
 		return fmt.Errorf("copying %s to %s: %w: %s", from, to, err, out)
+	}
+	if out, err := exec.Command("sync", "--file-system", to).CombinedOutput(); err != nil {
+		return fmt.Errorf("syncing %s: %w: %s", to, err, out)
 	}
 	return nil
 }
