@@ -116,6 +116,7 @@ func TestPlantedFaultsAreFound(t *testing.T) {
 	}
 	for _, a := range areas {
 		t.Run(a.name, func(t *testing.T) {
+			t.Parallel() // a test that finds a fault by waiting in vain takes testwait.Limit
 			b := builds{dir: t.TempDir(), binaries: map[string]string{}, passed: map[string]bool{}}
 			b.overlay = must(a.overlay(t).Write(b.dir))
 			for _, f := range a.faults {
