@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"barnabas/internal/connect/connectors/dbtest"
@@ -31,12 +32,22 @@ func TestRepeatsOfAKeyAreTheSameAfterACrash(t *testing.T) {
 func TestBlockingSnapshotIsAtTheLastCommitOfTheNextTransaction(t *testing.T) {
 	t.Parallel()
 	s := newServer(t, "insert a 1 x")
-	k := s.streaming()
+	k := s.streaming("status.update.interval.ms=20")
+	k.Polls(1)
 	signal := blockingSignal("")
 	s.Do(func() {
+		// The signal's transaction seems to be running, which delays the snapshot until the keepalive has moved the offset.
+		s.intercept = func(_ *dbtest.Session, sql string, _ []any) *dbtest.Result {
+			if strings.Contains(sql, "FROM pg_locks") {
+				return dbtest.Rows([]any{s.xid - 1})
+			}
+			return nil
+		}
 		s.commitLocked(signal)
 		s.end += 1000 // Only a keepalive reports this part of the log.
 	})
+	k.Until(func() bool { return k.Marks[len(k.Marks)-1].Offset["lsn_commit"] == int64(s.end) })
+	s.Do(func() { s.intercept = nil })
 	k.Expect(eventOf(signal), "a r id=1 v=x")
 	s.commit("update a 1 1 y")
 	k.Until(k.Has("a u id=1 v=y"))
