@@ -310,13 +310,16 @@ func TestARenamedTopicKeepsItsACLs(t *testing.T) {
 			return
 		}
 		checked = true
-		var got []client.ACL
-		testwait.Until(t, "the ACLs", func() bool {
-			got = must(s.Admin.DescribeACLs(t.Context(), client.ACLFilter{}))
-			return len(got) >= len(want)
+		// This runs on a goroutine of the restore, which would hang if t.Fatal ended it.
+		err := testwait.Poll(t.Context(), func() error {
+			got := must(s.Admin.DescribeACLs(t.Context(), client.ACLFilter{}))
+			if len(got) != len(want) || slices.ContainsFunc(want, func(acl client.ACL) bool { return !slices.Contains(got, acl) }) {
+				return fmt.Errorf("before the topic exists, the ACLs are %v", got)
+			}
+			return nil
 		})
-		if len(got) != len(want) || slices.ContainsFunc(want, func(acl client.ACL) bool { return !slices.Contains(got, acl) }) {
-			t.Errorf("before the topic exists, the ACLs are %v", got)
+		if err != nil {
+			t.Error(err)
 		}
 	})
 	if !checked {
