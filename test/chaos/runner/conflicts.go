@@ -82,17 +82,6 @@ func (r *run) noteConflicts() error {
 	return nil
 }
 
-// withoutConflicts returns the spans of the partitions that no node has reported as waiting for an operator.
-func (r *run) withoutConflicts(all spans) spans {
-	rest := maps.Clone(all)
-	for _, p := range r.partitions {
-		if _, waits := r.conflicts[p.String()]; waits {
-			delete(rest, p.key())
-		}
-	}
-	return rest
-}
-
 // attendConflicts follows the advice for each partition that has waited for two sessions.
 // The final checks judge the result.
 func (r *run) attendConflicts(ctx context.Context) error {

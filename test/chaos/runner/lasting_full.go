@@ -38,10 +38,6 @@ func fillAllDisksWhileRunning(in *injection) error {
 // fillAllDisks fills every disk to the last byte, and calls disturb. Leaders must then
 // be stable and everything readable. Each remedy must free space while another program takes all
 // that becomes free. That program stops before the last remedy, whose space must be enough to recover.
-//
-// A former leader cannot truncate its uncommitted records on a full disk, so logs stay diverged until there is
-// space. If disturb crashes the nodes meanwhile, such a partition can wait for an operator. As in every
-// other round, the runner counts that wait and follows the broker's advice, here once space has been freed.
 func (in *injection) fillAllDisks(disturb func() error) error {
 	remedies, err := in.prepareRemedies()
 	if err != nil {
@@ -74,12 +70,7 @@ func (in *injection) fillAllDisks(disturb func() error) error {
 		return err
 	}
 	if in.tryRemedy(last, disks) {
-		in.expect("the cluster is not writable after "+last.name+" has freed space", wholeLimit/2, in.restartingOnFullDisks(func(ctx context.Context) error {
-			if err := in.attendConflicts(ctx); err != nil {
-				return err
-			}
-			return in.writable(ctx)
-		}))
+		in.expect("the cluster is not writable after "+last.name+" has freed space", wholeLimit/2, in.restartingOnFullDisks(in.writable))
 	}
 	for disk := range disks {
 		err = errors.Join(err, disk.Free())
@@ -265,19 +256,11 @@ func (in *injection) observeFullCluster(stored spans) {
 		return
 	}
 	in.endure("the full cluster is not readable", in.restartingOnFullDisks(func(ctx context.Context) error {
-		_, err := in.load.read(ctx, in.withoutConflicts(stored))
-		failed, ok := errors.AsType[*unreadError](err)
-		if !ok {
-			return err
+		_, err := in.load.read(ctx, stored)
+		if failed, ok := errors.AsType[*unreadError](err); ok {
+			return in.revealRecords(failed)
 		}
-		if err := in.noteConflicts(); err != nil {
-			return err
-		}
-		failed.unread = in.withoutConflicts(failed.unread)
-		if len(failed.unread) == 0 {
-			return nil
-		}
-		return in.revealRecords(failed)
+		return err
 	}))
 	if !measure(&after) {
 		return
