@@ -37,6 +37,9 @@ func memory() (stats runtime.MemStats) {
 
 // The test is not parallel, because it measures the whole process.
 func TestMemoryIsFlatAndRowsDoNotAllocate(t *testing.T) {
+	// An earlier test leaves a buffer of 16 MiB in the pool of encoding/json. Two collections empty a pool.
+	runtime.GC()
+	runtime.GC()
 	db := sharedServer(t, "mariadb")
 	sizes := map[int]int{4: 1e4, 5: 1e5}
 	peaks := map[int]uint64{}
