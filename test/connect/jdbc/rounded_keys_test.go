@@ -110,6 +110,26 @@ func TestRoundedKeyFindsItsRowInBothSinks(t *testing.T) {
 	}, "postgresql", "mariadb", "mysql")
 }
 
+// MySQL reads a parameter such as 12:10:05 as a date if the statement casts it to a time.
+func TestTimeKeyThatLooksLikeADateFindsItsRow(t *testing.T) {
+	onEach(t, func(d db) {
+		d.sql("CREATE TABLE t (sensor int, c time, name text, PRIMARY KEY (sensor, c));" +
+			"INSERT INTO t VALUES (1, '00:00:00', 'midnight'), (1, '00:00:01', 'deleted'), (1, '00:02:01', 'deleted'), (1, '12:10:05', 'old')")
+		at := func(seconds int64) connect.Value {
+			return connect.Int64Value(seconds * 1_000000).As(named(connect.Int64, "time.MicroTime"))
+		}
+		record := roundedKey{first: at(0)}.recordsFor("t")
+		settings := []string{"insert.mode=update", "delete.enabled=true", "pk.mode=record_key"}
+		s := &sink{db: d, worker: new(connectortest.Sink)}
+		var err error
+		s.task, err = s.worker.Open(d.Context(), connectortest.New[connect.SinkConnector](d, jdbc.Plugins(), "JdbcSinkConnector", d.properties(settings)))
+		d.must(err)
+		s.put(record(at(1), ""), record(at(121), ""), record(at(43805), "updated"))
+		d.must(s.task.Close())
+		d.expect("SELECT name FROM t ORDER BY c", "midnight;updated")
+	}, "postgresql", "mariadb", "mysql")
+}
+
 // recordMaker returns a record with a key. Without a name it is a tombstone.
 type recordMaker func(key connect.Value, name string) connect.Record
 

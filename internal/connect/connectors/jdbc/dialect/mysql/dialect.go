@@ -50,7 +50,8 @@ func (Dialect) Placeholder(_ int, compared *dialect.Column) string {
 	case compared.Kind == dialect.KindTimestamp:
 		return "CAST(? AS DATETIME(" + strconv.Itoa(compared.Scale) + "))"
 	case compared.Kind == dialect.KindTime:
-		return "CAST(? AS TIME(" + strconv.Itoa(compared.Scale) + "))"
+		// MySQL gives a parameter that is cast to a time the type DATETIME, and so reads 12:10:05 as a date.
+		return "CAST(CAST(? AS CHAR) AS TIME(" + strconv.Itoa(compared.Scale) + "))"
 	}
 	return "?"
 }
