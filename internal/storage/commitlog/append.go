@@ -249,10 +249,12 @@ func (l *Log) cutBack(f vfs.File, before *active) error {
 }
 
 // Blocks are reserved ahead in steps, but only for a segment that fills: idle
-// partitions must not hold disk space.
+// partitions must not hold disk space. A step is at most one reserveShare-th of the
+// segment, so that many small segments do not fill a disk that has space for their records.
 const (
-	reserveFrom = 1 << 20
-	reserveStep = 16 << 20
+	reserveFrom  = 1 << 20
+	reserveStep  = 16 << 20
+	reserveShare = 8
 )
 
 // reserve lets the file system allocate blocks ahead of the writes; the size of
@@ -268,7 +270,8 @@ func (l *Log) reserve(f vfs.File, writeAt int64) {
 		return
 	}
 	from := max(a.reserved, writeAt)
-	upTo := max(min(a.size+reserveStep, limit), a.size)
+	step := min(reserveStep, a.size/reserveShare)
+	upTo := max(min(a.size+step, limit), a.size)
 	if f.Preallocate(from, upTo-from) == nil {
 		a.reserved = upTo
 	} else {

@@ -185,3 +185,21 @@ func TestRaftAppendTakesControlBatches(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+// Sixty partitions once filled a disk of 700 MB with half as many bytes of records.
+func TestSpaceThatIsAllocatedAheadGrowsWithTheSegment(t *testing.T) {
+	fx := newFixture(t, func(c *Config) { c.SegmentBytes = 1 << 30 })
+	allocatesAhead := false
+	for fx.log.Size() < 4<<20 {
+		fx.append(batch(2000, fx.now))
+		size := fx.log.Size()
+		unused := fx.mem.Used() - size
+		if unused > size/8+4096 {
+			t.Fatalf("a segment of %d bytes holds %d more", size, unused)
+		}
+		allocatesAhead = allocatesAhead || unused > size/16
+	}
+	if !allocatesAhead {
+		t.Error("no space was allocated ahead")
+	}
+}
