@@ -163,3 +163,41 @@ func TestStoppingOnAFullDisk(t *testing.T) {
 		again.expectWhole(0, "a", 0, 20)
 	})
 }
+
+// A restart on a disk that has filled up must not count as a crash, or the broker leaves the ELR. The
+// space that one stop has released must be there for the next one too.
+func TestStopsAreCleanOnADiskThatHasFilledUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const capacity = 16 << 20
+		disk := vfs.NewMem(nil)
+		disk.SetCapacity(capacity)
+		n := newNode(t, map[string]vfs.FS{"/data": disk})
+		n.create("a", 2, "index.interval.bytes=1")
+		n.start()
+		time.Sleep(time.Minute)
+		if used := disk.Used(); used >= capacity/100 {
+			t.Errorf("a node on an empty disk takes %d bytes", used)
+		}
+		other, err := disk.Open("/other", vfs.Create)
+		expect(t, "error of open", err, nil)
+		taken := int64(0)
+		take := func(bytes int64) {
+			taken += bytes
+			expect(t, "error of the allocation", other.Preallocate(0, taken), nil)
+		}
+		for range 19 {
+			take(capacity / 20)
+			time.Sleep(time.Second)
+		}
+		for round := range int64(3) {
+			n.produce(AcksAll, put{topic: "a", records: batch(1, nil)}).must(t, round)
+			take(capacity - disk.Used())
+			n.close()
+			n = n.again().start()
+			expect(t, "previous epoch", n.m.PreviousEpoch(), 5)
+		}
+		n.expectWhole(0, "a", 0, 3)
+		n.close()
+		expect(t, "error of close", other.Close(), nil)
+	})
+}

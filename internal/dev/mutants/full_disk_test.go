@@ -2,6 +2,13 @@ package mutants
 
 var fullDiskFaults = []fault{
 	{
+		name:    "appends_get_the_stop_reserve_after_a_restart",
+		file:    "internal/storage/logmanager/stop_reserve.go",
+		is:      "size > 0 {",
+		becomes: "size > 0 && !PLANTED {",
+		test:    "TestStopsAreCleanOnADiskThatHasFilledUp",
+	},
+	{
 		name:    "full_replica_leaves_a_recovering_leader",
 		file:    "internal/broker/replica/assignment.go",
 		is:      "return serves(reg) && m.hasSuccessor(reg, img)",

@@ -50,6 +50,7 @@ func (d *Dir) newChores(c *config.Broker) []chore {
 		{name: "checkpoint cleaner offsets", every: deleteCheck, do: func(time.Time) error { return d.checkpointCleaned() }},
 		{name: "open logs that had no space", every: deleteCheck, do: func(time.Time) error { return d.openWaiting() }},
 		{name: "look for free space", every: time.Second, do: d.lookForSpace},
+		{name: "reserve space for a clean stop", every: time.Second, do: d.fillStopReserve},
 		{name: "expire producers", every: c.Producers.IDExpirationCheckInterval, do: func(now time.Time) error { d.expireProducers(now); return nil }},
 	}
 	if d.opts.Covered != nil {

@@ -31,6 +31,7 @@ func (d *Dir) keep(doing string, do func() error) {
 // PutBackMark leaves a directory that was never used as it was found.
 func (d *Dir) PutBackMark() {
 	if d.clean.Clean {
+		d.keep("release the stop reserve", d.releaseStopReserve)
 		d.keep("mark a clean shutdown", func() error { return logdir.WriteCleanShutdown(d.fs, d.path, d.clean.BrokerEpoch) })
 	}
 }
@@ -41,6 +42,7 @@ const closesAtOnce = 32
 // Close closes the directory's logs, a few at once, and writes the checkpoints and the
 // mark of a clean shutdown. Background has returned.
 func (d *Dir) Close(epoch kafka.BrokerEpoch) {
+	d.keep("release the stop reserve", d.releaseStopReserve)
 	d.keep("checkpoint high watermarks", d.checkpointHighWatermarks)
 	d.keep("checkpoint cleaner offsets", d.checkpointCleaned)
 	d.checkpointMu.Lock()

@@ -68,6 +68,8 @@ type Dir struct {
 	chores []chore              // owned by the caller of RunChores
 	begun  time.Time            // of the first RunChores; owned by its caller
 
+	stopReserve int64 // the most that stopReserveFile holds; owned by the callers of Read, RunChores and Close in turn
+
 	// What retention has done since the start, when it looks next, and when the
 	// next segment is due by its age (timestamps; 0: never).
 	deletedSegments, deletedBytes atomic.Int64
@@ -204,6 +206,9 @@ func (d *Dir) Read() (err error) {
 	}
 	d.findStrays()
 	if err := d.findKept(); err != nil {
+		return err
+	}
+	if err := d.takeBackStopReserve(); err != nil {
 		return err
 	}
 	for _, c := range logdir.Checkpoints() {

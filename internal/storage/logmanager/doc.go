@@ -65,5 +65,6 @@
 //	kept.go                the files with truncated records, and their limits
 //	strays.go              the sizes of stray directories
 //	full.go                a full disk
+//	stop_reserve.go        the space for a clean stop on a full disk
 //	stats.go               numbers
 package logmanager
