@@ -382,6 +382,30 @@ func TestAStoreThatIgnoresConditionsIsNamed(t *testing.T) {
 // lockedLogs serves one request about logs at a time.
 type lockedLogs struct{ *modelCluster }
 
+func (c lockedLogs) List(ctx context.Context) (source.Listing, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.modelCluster.List(ctx)
+}
+
+func (c lockedLogs) LookUp(ctx context.Context, names []string) (source.Listing, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.modelCluster.LookUp(ctx, names)
+}
+
+func (c lockedLogs) AwaitMarkers(ctx context.Context, wait time.Duration) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.modelCluster.AwaitMarkers(ctx, wait)
+}
+
+func (c lockedLogs) Committing(ctx context.Context, wait time.Duration) (map[kafka.ProducerID]bool, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.modelCluster.Committing(ctx, wait)
+}
+
 func (c lockedLogs) Offsets(ctx context.Context, queries []source.Query, wait time.Duration) ([]source.Offset, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
