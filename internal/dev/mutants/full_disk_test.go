@@ -7,6 +7,7 @@ var fullDiskFaults = []fault{
 		is:      "size > 0 {",
 		becomes: "size > 0 && !PLANTED {",
 		test:    "TestStopsAreCleanOnADiskThatHasFilledUp",
+		testDir: "internal/broker/replica",
 	},
 	{
 		name:    "full_replica_leaves_a_recovering_leader",
