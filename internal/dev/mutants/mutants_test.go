@@ -150,10 +150,11 @@ func (b builds) find(t *testing.T, f fault) {
 	t.Logf("found by %s", failed[1])
 }
 
-// run runs the fault's tests with a fault switched on, or with none.
+// run runs the fault's tests with a fault switched on, or with none. Go prints the failure of a parallel
+// subtest only when all its siblings have ended, so the timeout allows for several waits of testwait.Limit.
 func (b builds) run(t *testing.T, f fault, switchedOn string) ([]byte, error) {
 	pkg := f.packageOfTest()
-	command := exec.Command(b.binary(t, pkg), "-test.run=^("+f.test+")$", "-test.failfast", "-test.timeout=5m")
+	command := exec.Command(b.binary(t, pkg), "-test.run=^("+f.test+")$", "-test.failfast", "-test.timeout=15m")
 	command.Dir = filepath.Join(root, pkg)
 	command.Env = append(os.Environ(), switchVariable+"="+switchedOn, "RAPID_SEED=1", "RAPID_NOFAILFILE=true")
 	return command.CombinedOutput()
