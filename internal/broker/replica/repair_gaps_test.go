@@ -59,3 +59,60 @@ func TestMissingOffsetsAreNotSkippedWhileAReplicaMayHaveOne(t *testing.T) {
 		})
 	}
 }
+
+// loseSegmentInWhichTheFollowerEnds leaves both brokers stopped. Broker 2 has the offsets 0 to 2, and
+// broker 1 has lost 2 and 3 of the offsets 0 to 5.
+func (c *cluster) loseSegmentInWhichTheFollowerEnds(followerHighWatermark int64) {
+	c.produceSegments(2)
+	c.setTamper(func(r *kmsg.FetchResponse) {
+		for _, topic := range r.Topics {
+			topic.Partitions[0].HighWatermark = min(topic.Partitions[0].HighWatermark, followerHighWatermark)
+		}
+	})
+	c.produceSegments(1)
+	expect(c.t, "the follower's high watermark", int64(c.snapshot(2).HighWatermark()), followerHighWatermark)
+	c.stop(2)
+	c.setTamper(nil)
+	c.change(keepLeader, 1)
+	c.fence(2)
+	c.publish()
+	c.produceSegments(3)
+	c.stop(1)
+	c.removeFiles(1, "00000000000000000002.")
+}
+
+// The follower cannot fetch past the gap, so neither its log end nor its high watermark moves before the gap is closed.
+func TestGapIsClosedIfTheOnlyOtherLogEndsInsideIt(t *testing.T) {
+	for name, highWatermark := range map[string]int64{"committed": 3, "not known to be committed": 2} {
+		t.Run(name, func(t *testing.T) {
+			inRunningCluster(t, 2, twoBatchSegments, func(c *cluster) {
+				c.loseSegmentInWhichTheFollowerEnds(highWatermark)
+				c.start(1)
+				c.start(2)
+				c.publish()
+				c.run(time.Minute)
+				c.expectReplicas("start=0 0:0..0 0:1..1 0:2..2 0:4..4 0:5..5 hw=6")
+				c.expectLogged(1, 1, "readers skip them\" partition=a-0 first_offset=3 last_offset=3")
+			})
+		})
+	}
+}
+
+func TestUncommittedRecordOfAnotherEpochDoesNotFillAGap(t *testing.T) {
+	inRunningCluster(t, 2, twoBatchSegments, func(c *cluster) {
+		c.loseSegmentInWhichTheFollowerEnds(2)
+		c.setTamper(func(r *kmsg.FetchResponse) {
+			for _, topic := range r.Topics {
+				if b := record.Batch(topic.Partitions[0].RecordBatches); len(b) > 0 && b.BaseOffset() == 2 {
+					b.SetLeaderEpoch(7)
+				}
+			}
+		})
+		c.start(1)
+		c.start(2)
+		c.publish()
+		c.run(time.Minute)
+		expect(c.t, "a read of the missing offsets", c.consume(1, 2), "a-0 KAFKA_STORAGE_ERROR")
+		c.expectLogged(1, 1, "offset 2 has leader epoch 7, not 0")
+	})
+}

@@ -2,6 +2,22 @@ package mutants
 
 var storageFaults = []fault{
 	{
+		name:    "repair_gives_up_records_above_a_stale_high_watermark",
+		file:    "internal/broker/replica/repair/remains.go",
+		is:      "return r.fetchAs(logcompare.BatchFetchReplicaID, from)",
+		becomes: "if PLANTED { return nil, nil }; return r.fetchAs(logcompare.BatchFetchReplicaID, from)",
+		test:    "TestGapIsClosedIfTheOnlyOtherLogEndsInsideIt",
+		testDir: "internal/broker/replica",
+	},
+	{
+		name:    "repair_accepts_a_batch_of_another_epoch",
+		file:    "internal/storage/scrub/copy.go",
+		is:      "case want == h.LeaderEpoch ||",
+		becomes: "case PLANTED || want == h.LeaderEpoch ||",
+		test:    "TestUncommittedRecordOfAnotherEpochDoesNotFillAGap",
+		testDir: "internal/broker/replica",
+	},
+	{
 		name:    "clean_shutdown_vouches_for_a_replica_that_was_set_aside",
 		file:    "internal/storage/logdir/set_aside.go",
 		is:      "TakeCleanShutdown(fsys, dir)",

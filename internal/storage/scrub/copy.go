@@ -21,6 +21,10 @@ type Source interface {
 // ErrBadCopy is wrapped by the error for a source whose batches are damaged or not this log's.
 var ErrBadCopy = errors.New("the copy cannot be used")
 
+// ErrNoMoreRecords is returned by a Source that knows that no replica has a record from the requested
+// offset to the end of the damaged range. The copy ends there.
+var ErrNoMoreRecords = errors.New("no replica has further records of the range")
+
 // Copy describes what a source has for a damaged range.
 type Copy struct {
 	// SameSize says that its batches are as large as the damaged range. Compaction only removes
@@ -47,6 +51,10 @@ func CopyRange(log Log, d *Damage, src Source, take func([]byte, *record.Header)
 	least := d.FirstLost // the first batch may begin below the log start
 	for next := max(least, log.LocalStart()); next <= d.LastLost; {
 		raw, err := src.Fetch(next)
+		if errors.Is(err, ErrNoMoreRecords) {
+			c.Gapless = false
+			break
+		}
 		if err != nil {
 			return c, err
 		}

@@ -76,11 +76,14 @@ func (peers peerReplicas) close() {
 func (r *peerReplica) InSync() bool { return r.inSync }
 
 // Fetch implements scrub.Source.
-func (r *peerReplica) Fetch(from kafka.Offset) ([]byte, error) {
-	records, err := r.fetch(from)
+func (r *peerReplica) Fetch(from kafka.Offset) ([]byte, error) { return r.fetchAs(toolReplicaID, from) }
+
+// fetchAs is Fetch with a replica id, which decides how far the replica's log is read.
+func (r *peerReplica) fetchAs(replicaID kafka.BrokerID, from kafka.Offset) ([]byte, error) {
+	records, err := r.fetch(replicaID, from)
 	if errors.Is(err, kafka.ErrTopicAuthorizationFailed) && r.leader && !r.asFollower {
 		r.asFollower = true
-		records, err = r.fetch(from)
+		records, err = r.fetch(replicaID, from)
 	}
 	if errors.Is(err, kafka.ErrOffsetOutOfRange) || errors.Is(err, errNoCommittedRecords) {
 		return nil, err
@@ -91,7 +94,7 @@ func (r *peerReplica) Fetch(from kafka.Offset) ([]byte, error) {
 	return records, r.pace(len(records))
 }
 
-func (r *peerReplica) fetch(from kafka.Offset) ([]byte, error) {
+func (r *peerReplica) fetch(replicaID kafka.BrokerID, from kafka.Offset) ([]byte, error) {
 	s := r.service
 	if b := s.opts.Image().Cluster.Broker(r.id); b == nil || b.Fenced {
 		return nil, errors.New("it is offline")
@@ -103,7 +106,7 @@ func (r *peerReplica) fetch(from kafka.Offset) ([]byte, error) {
 	if r.asFollower && from >= role.Log.Snapshot().HighWatermark() {
 		return nil, errors.New("the records are not committed yet") // the fetch would acknowledge others
 	}
-	response, err := r.exchange(r.request(role, from))
+	response, err := r.exchange(r.request(role, replicaID, from))
 	if err != nil {
 		return nil, err
 	}
@@ -154,11 +157,11 @@ func (r *peerReplica) exchange(request *kmsg.FetchRequest) (kmsg.Response, error
 	return r.client.DoInto(ctx, request, &r.buffer)
 }
 
-func (r *peerReplica) request(role Role, from kafka.Offset) *kmsg.FetchRequest {
+func (r *peerReplica) request(role Role, replicaID kafka.BrokerID, from kafka.Offset) *kmsg.FetchRequest {
 	s := r.service
 	q := kmsg.NewPtrFetchRequest()
 	q.Version = 13
-	q.ReplicaID = int32(toolReplicaID)
+	q.ReplicaID = int32(replicaID)
 	q.SessionEpoch = -1
 	q.MaxWaitMillis = int32(repairFetchWait.Milliseconds())
 	q.MinBytes = 1

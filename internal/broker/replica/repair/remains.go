@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"barnabas/internal/broker/replica/logcompare"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/storage/commitlog"
@@ -14,6 +15,10 @@ import (
 // Replicas roll at different offsets. So when an operator removes segments on all of them, each can keep
 // another part of a gap, and none all of it. If the offsets 1000 to 1999 are missing here, one replica may
 // still have 1000 to 1399, and another 1600 to 1999. Only 1400 to 1599 are then lost.
+//
+// A follower that was stopped can also end inside its leader's gap. It cannot fetch on before the gap is
+// closed, so it never learns that its last records were committed. They are copied nevertheless, because
+// scrub.CopyRange accepts only batches that fit this log's leader epochs.
 
 // remains is a scrub.Source with every record of a gap that any other replica still has. It fails unless
 // all of them respond. The log must not be compacted (invariant 4).
@@ -48,17 +53,20 @@ func (s remains) Fetch(from kafka.Offset) (best []byte, _ error) {
 		}
 	}
 	if best == nil {
-		return nil, errNoCommittedRecords
+		return nil, scrub.ErrNoMoreRecords
 	}
 	return untilGap(best), nil
 }
 
-// fetchKept is Fetch from the replica's log start if that is in (from, last]. It returns nil if the
-// replica has shown that it has no record in that range.
+// fetchKept is Fetch from the replica's log start if that is in (from, last], and also reads above its high
+// watermark. It returns nil if the replica has shown that it has no record in that range.
 func (r *peerReplica) fetchKept(from, last kafka.Offset) ([]byte, error) {
 	raw, err := r.Fetch(from)
 	if err != nil && r.lacks(from, last) {
 		return nil, nil
+	}
+	if errors.Is(err, errNoCommittedRecords) && !r.asFollower {
+		return r.fetchAs(logcompare.BatchFetchReplicaID, from)
 	}
 	if !errors.Is(err, kafka.ErrOffsetOutOfRange) {
 		return raw, err
