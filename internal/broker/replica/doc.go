@@ -121,6 +121,7 @@
 //	append.go              the append under the lock
 //	flush.go               group commit
 //	produce.go             a run of Produce requests
+//	produce_remote.go      retries of batches that are only in remote storage
 //	produce_wait.go        answers that wait
 //	import.go              topics that are being restored, and batches that keep their offsets
 //	reset.go               emptying a partition of a followed topic

@@ -60,6 +60,8 @@ type env struct {
 	registered atomic.Bool
 	// remoteQuota limits remote reads (KIP-956). It is nil without tiered storage.
 	remoteQuota *throttle.Limiter
+	// retrySearches are the searches of remote storage for batches that producers have retried.
+	retrySearches retrySearches
 }
 
 // wokenInline is the number of parked fetches that an appender serves itself: a

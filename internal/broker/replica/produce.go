@@ -289,6 +289,9 @@ func (s *produceScratch) place(group []*Append) {
 			a.refuse(code)
 			continue
 		}
+		if below := s.out[i].RemoteBelow; below > 0 {
+			s.out[i] = part.findInRemote(a.epoch, a.batch.Batch, below)
+		}
 		a.placed(&s.out[i], at)
 	}
 }

@@ -151,6 +151,28 @@ var localLogFaults = []fault{
 		test:    "TestRetriesAreRecognizedAfterTheirSegmentsWereUploaded",
 	},
 	{
+		name:    "retry_is_not_sought_in_remote_storage",
+		file:    "internal/broker/replica/produce.go",
+		is:      "RemoteBelow; below > 0 {",
+		becomes: "RemoteBelow; !PLANTED && below > 0 {",
+		test:    "TestRetriesOfBatchesThatAreOnlyInRemoteStorageAreRecognized",
+	},
+	{
+		name:    "remote_batch_of_another_producer_counts_as_the_retried_one",
+		file:    "internal/broker/replica/produce_remote.go",
+		is:      "return sameProducer && sameSequences",
+		becomes: "return (PLANTED || sameProducer) && sameSequences",
+		test:    "TestRetriesOfBatchesThatAreOnlyInRemoteStorageAreRecognized",
+	},
+	{
+		name:    "previous_leaders_remote_batches_forgotten",
+		file:    "internal/storage/commitlog/producer_recall.go",
+		is:      "previous != nil && !precedes {",
+		becomes: "!PLANTED && previous != nil && !precedes {",
+		test:    "TestARetryIsFoundInRemoteStorageAfterManyLaterBatches",
+		testDir: "internal/broker/replica",
+	},
+	{
 		name:      "previous_leaders_batches_forgotten",
 		invariant: "internal/storage/producerstate 5",
 		file:      "internal/storage/producerstate/previous_epoch.go",

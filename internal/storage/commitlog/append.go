@@ -19,6 +19,9 @@ type Appended struct {
 	Duplicate bool
 	// Timestamp is, for a duplicate, the timestamp of the batch in the log.
 	Timestamp kafka.TimestampMs
+	// RemoteBelow, if not 0, says that a batch which was refused as out of sequence may repeat one that
+	// is only in remote storage, below this offset.
+	RemoteBelow kafka.Offset
 	// Joined is the open transaction of an earlier producer epoch that the batch has become part of.
 	// It is nil unless that transaction has missed its marker.
 	Joined *producerstate.JoinedTxn
@@ -177,6 +180,9 @@ func (l *Log) admit(r *run, from origin, b record.Batch, guard producerstate.Gua
 	joined := p.JoinedBy(h) // Admit changes p
 	if code := r.producers.Admit(&l.producers, h, l.end, checks); code != kafka.ErrNone {
 		refused.Err = code
+		if code == kafka.ErrOutOfOrderSequenceNumber {
+			refused.RemoteBelow = l.remoteBelow(h, p)
+		}
 		return refused
 	}
 	return Appended{Joined: joined}

@@ -2,6 +2,7 @@ package commitlog
 
 import (
 	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/protocol/record"
 	"barnabas/internal/storage/producerstate"
 )
 
@@ -34,6 +35,18 @@ func (l *Log) findRetried(r *run, p *producerstate.Producer) (m producerstate.Ba
 	}
 	m, found = previous.Duplicate(h)
 	return m, found, nil
+}
+
+// remoteBelow returns Appended.RemoteBelow for a batch of p that is out of sequence.
+func (l *Log) remoteBelow(h *record.Header, p *producerstate.Producer) kafka.Offset {
+	oldest, precedes := p.Precedes(h)
+	if previous := l.producers.Previous(p, h); previous != nil && !precedes {
+		oldest, precedes = previous.Precedes(h)
+	}
+	if below := min(oldest, l.LocalStart()); precedes && below > l.LogStart() {
+		return below
+	}
+	return 0
 }
 
 // searchFor returns a search for the producer of the run's current batch. It leaves out the

@@ -14,8 +14,23 @@ const firstRecallWindow = 64
 
 // MayBeForgotten reports whether a batch can be the retry of one that the snapshot left out.
 func (p *Producer) MayBeForgotten(h *record.Header) bool {
-	return p.partial && h.ProducerEpoch == p.epoch && p.count > 0 && p.count < KeptBatches && !p.inSequence(h) &&
-		(p.batches[0].firstSequence()-h.BaseSequence)&math.MaxInt32 < math.MaxInt32/2
+	if !p.partial {
+		return false
+	}
+	_, precedes := p.Precedes(h)
+	return precedes
+}
+
+// Precedes reports whether a batch can be one of the producer's last five although it is not remembered,
+// because fewer are, and its sequence is not after theirs. oldest is the first offset of those.
+func (p *Producer) Precedes(h *record.Header) (oldest kafka.Offset, precedes bool) {
+	hasRoom := p.count > 0 && p.count < KeptBatches
+	if h.ProducerEpoch != p.epoch || !hasRoom || p.inSequence(h) {
+		return kafka.NoOffset, false
+	}
+	// Sequences wrap around, so "not after" means less than half of their range before.
+	distance := (p.batches[0].firstSequence() - h.BaseSequence) & math.MaxInt32
+	return p.batches[0].FirstOffset(), distance < math.MaxInt32/2
 }
 
 // Search returns the batches of one producer and epoch that hold offsets in [from, to), oldest
