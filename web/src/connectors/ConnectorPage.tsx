@@ -227,9 +227,9 @@ function Status({ connector: c, act }: { connector: Connector; act: Act }) {
       {c.topics.length > 0 && (
         <Table
           label="Topics"
-          rows={c.topics}
-          rowKey={(topic) => topic}
-          columns={[{ header: 'Topics that it has used', cell: (topic) => <Link to={href('topics', topic)}>{topic}</Link> }]}
+          rows={c.topics.map((topic) => ({ topic }))}
+          rowKey={({ topic }) => topic}
+          columns={[{ header: 'Topics that it has used', cell: ({ topic }) => <Link to={href('topics', topic)}>{topic}</Link> }]}
         />
       )}
     </>

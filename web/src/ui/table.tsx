@@ -1,4 +1,12 @@
-import { type ColumnDef, getCoreRowModel, getSortedRowModel, type SortingState, useReactTable } from '@tanstack/react-table';
+import {
+  type ColumnDef,
+  createSortedRowModel,
+  type RowData,
+  rowSortingFeature,
+  type SortingState,
+  tableFeatures,
+  useTable,
+} from '@tanstack/react-table';
 import { ArrowDown, ArrowUp, ChevronLeft, ChevronRight, ChevronsUpDown } from 'lucide-react';
 import { type ReactNode, useEffect, useState } from 'react';
 import { Button } from './button';
@@ -39,27 +47,27 @@ interface TableProps<T> {
   total?: number;
 }
 
+const features = tableFeatures({ rowSortingFeature, sortedRowModel: createSortedRowModel() });
 const collator = new Intl.Collator('en', { numeric: true });
 const compare = (a: string | number, b: string | number) =>
   typeof a === 'number' && typeof b === 'number' ? a - b : collator.compare(String(a), String(b));
 const classOf = <T,>({ right, optional }: Column<T>) => [right && 'right', optional && 'optional'].filter(Boolean).join(' ') || undefined;
 const setServerPage = (page: number) => setSearch({ page: page > 0 ? String(page + 1) : '' });
 
-export function Table<T>({ label, rows, rowKey, columns, empty, paging, total = rows.length }: TableProps<T>) {
+export function Table<T extends RowData>({ label, rows, rowKey, columns, empty, paging, total = rows.length }: TableProps<T>) {
   const [ownPage, setOwnPage] = useState(0);
   const [ownSorting, setOwnSorting] = useState<SortingState>([]);
   const idOf = (column: Column<T>, i: number) => column.sortKey ?? String(i);
-  const table = useReactTable({
+  const table = useTable({
+    features,
     data: rows,
-    columns: columns.map((column, i): ColumnDef<T> => ({
+    columns: columns.map((column, i): ColumnDef<typeof features, T> => ({
       id: idOf(column, i),
       accessorFn: (row) => column.sort?.(row),
-      sortingFn: (a, b, id) => compare(a.getValue(id), b.getValue(id)),
+      sortFn: (a, b, id) => compare(a.getValue(id), b.getValue(id)),
     })),
     state: { sorting: ownSorting },
     autoResetAll: false,
-    getCoreRowModel: getCoreRowModel(),
-    getSortedRowModel: getSortedRowModel(),
   });
   const lastPage = Math.max(0, Math.ceil(total / PAGE_ROWS) - 1);
   const pastEnd = paging !== undefined && paging.page > lastPage;
