@@ -97,3 +97,24 @@ test('deleting the records of a compacted topic is explained instead of attempte
   await expect(page.getByRole('dialog').getByRole('textbox')).toHaveCount(0);
   await checkScreen(page, 'topic-compacted');
 });
+
+test('the partitions are sorted in the browser', async ({ page }) => {
+  const topic = unique('sorted');
+  await createTopic(topic, 12);
+  await page.goto(`/topics/${topic}/partitions`);
+  const table = page.getByRole('table', { name: 'Partitions' });
+  const names = table.getByRole('link', { name: /^Partition \d/ });
+  const ascending = Array.from({ length: 12 }, (_, i) => `Partition ${String(i)}`);
+  const sortBy = async (name: string, direction: string) => {
+    await table.getByRole('button', { name, exact: true }).click();
+    await expect(table.getByRole('columnheader', { name, exact: true })).toHaveAttribute('aria-sort', direction);
+  };
+
+  await sortBy('Partition', 'ascending');
+  await expect(names).toHaveText(ascending);
+  await sortBy('Partition', 'descending');
+  await expect(names).toHaveText(ascending.toReversed());
+  // Every partition is empty, and equal rows keep the server's order.
+  await sortBy('Records', 'descending');
+  await expect(names).toHaveText(ascending);
+});
