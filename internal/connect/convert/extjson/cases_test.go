@@ -10,6 +10,7 @@ import (
 
 	"go.mongodb.org/mongo-driver/v2/bson"
 	"go.mongodb.org/mongo-driver/v2/x/bsonx/bsoncore"
+	"golang.org/x/text/unicode/rangetable"
 )
 
 // formats returns the formats in the order of testdata/Recorder.java.
@@ -83,10 +84,13 @@ func edgeValues() []bson.RawValue {
 	return all
 }
 
-// assignedCharacters returns each character below U+10000 that Go's version of Unicode has.
+// assignedCharacters returns each character below U+10000 that Java's version of Unicode has.
 func assignedCharacters() string {
 	var text strings.Builder
 	for r := range rune(0x10000) {
+		if !unicode.Is(rangetable.Assigned(javaUnicodeVersion), r) {
+			continue
+		}
 		if unicode.In(r, unicode.L, unicode.M, unicode.N, unicode.P, unicode.S, unicode.Z, unicode.Cc, unicode.Cf) || r == 0xe000 {
 			text.WriteRune(r)
 		}

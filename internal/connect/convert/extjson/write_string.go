@@ -7,6 +7,8 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
+	"golang.org/x/text/unicode/rangetable"
+
 	"barnabas/internal/base/java"
 )
 
@@ -18,14 +20,21 @@ var plain = func() (table [256]bool) {
 	return table
 }()
 
+// javaUnicodeVersion is that of Java 21, which escapes every character that was added later. Go's own
+// tables grow with its releases. Following them would change the bytes of keys, and so their partitions.
+const javaUnicodeVersion = "15.0.0"
+
 // unescaped has a bit for each character below U+10000 that Java writes as it is: letters other
 // than modifiers, numbers, spaces, punctuation and symbols.
 var unescaped = sync.OnceValue(func() *[1 << 13]byte {
 	var bitmap [1 << 13]byte
+	known := rangetable.Assigned(javaUnicodeVersion)
 	for _, table := range []*unicode.RangeTable{unicode.Lu, unicode.Ll, unicode.Lt, unicode.Lo, unicode.N, unicode.Zs, unicode.P, unicode.S} {
 		for _, span := range table.R16 {
 			for r := int(span.Lo); r <= int(span.Hi); r += int(span.Stride) {
-				bitmap[r>>3] |= 1 << (r & 7)
+				if unicode.Is(known, rune(r)) {
+					bitmap[r>>3] |= 1 << (r & 7)
+				}
 			}
 		}
 	}

@@ -88,3 +88,10 @@ func FuzzAppendDocument(f *testing.F) {
 		}
 	})
 }
+
+func TestCharactersOfLaterUnicodeVersionsStayEscaped(t *testing.T) {
+	// Unicode 14 added the som sign, and Unicode 17 the Saudi riyal sign.
+	if got, want := string(AppendString(nil, []byte("\u20c0\u20c1"))), "\"\u20c0\\u20c1\""; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
