@@ -69,6 +69,34 @@ func TestRecordsHeldForARecreatedTopicKeepTheirOrder(t *testing.T) {
 	mustSucceed(t, p.Flush(t.Context()))
 }
 
+func TestARecordThatExpiredInTheQueueEndsAfterEarlierOnes(t *testing.T) {
+	node := testnode.Start(t, kafkatest.Topic("a", 1))
+	p, err := NewProducer(Properties{"bootstrap.servers": node.Addr(), "linger.ms": "60000"})
+	mustSucceed(t, err)
+	defer func() { mustSucceed(t, p.Close()) }()
+	var ended []string
+	send := func(name string) {
+		p.Send(t.Context(), ProducerRecord{Topic: "a"}, func(RecordMetadata, error) { ended = append(ended, name) })
+	}
+	send("lingering")
+	p.cohorts.seal() // the next record gets a cohort of its own
+	topic := p.topic("a")
+	topic.mu.Lock()
+	topic.resetting = true
+	topic.mu.Unlock()
+	send("expired")
+	topic.mu.Lock()
+	q := p.queueOf("a", 0)
+	q.waiting[0].cohort.Context = cancelled
+	topic.resetting = false
+	topic.refillLocked(q)
+	topic.mu.Unlock()
+	mustSucceed(t, p.Flush(t.Context()))
+	if want := []string{"lingering", "expired"}; !slices.Equal(ended, want) {
+		t.Errorf("the callbacks ran in the order %v, want %v", ended, want)
+	}
+}
+
 func TestTopicsOfOneProducerKeepTheirOwnPartitions(t *testing.T) {
 	p := startProducer(t, kafkatest.Topic("a", 1), kafkatest.Topic("b", 2), kafkatest.Topic("ab", 3))
 	counts := map[string]int{"a": 1, "b": 2, "ab": 3}

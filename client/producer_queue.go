@@ -115,7 +115,9 @@ func (t *producerTopic) produceLocked(q *partitionQueue, s *sending) {
 	if !t.producer.enginePlaces {
 		s.record.Partition = q.partition
 	}
-	ctx := s.record.Context
+	// franz-go fails a record at once if the context of the call has ended, ahead of the partition's
+	// earlier records. It checks the record's own context, which has the deadline, in order.
+	ctx := context.Background()
 	if t.producer.retries > 0 {
 		ctx = q.retryContext()
 	}
