@@ -94,9 +94,10 @@ func TestValuesThatKafkaTakesOpenAClient(t *testing.T) {
 			"request.timeout.ms=2147483647", "retries=0", "security.protocol=plaintext"},
 		ForProducer: {"max.in.flight.requests.per.connection=5", "batch.size=0", "batch.size=1", "batch.size=2147483647", "max.request.size=1", "max.request.size=2147483647",
 			"buffer.memory=0", "buffer.memory=9223372036854775807", "acks=1", "enable.idempotence=false", "linger.ms=0", "delivery.timeout.ms=2147483647",
-			"compression.zstd.level=-5", "partitioner.class=org.apache.kafka.clients.producer.RoundRobinPartitioner", "send.buffer.bytes=-1"},
+			"compression.zstd.level=-5", "partitioner.class=org.apache.kafka.clients.producer.RoundRobinPartitioner", "send.buffer.bytes=-1",
+			"transaction.timeout.ms=0"},
 		ForConsumer: {"fetch.max.bytes=2147483647", "fetch.max.wait.ms=0", "max.partition.fetch.bytes=2147483647", "auto.commit.interval.ms=0", "group.protocol=CONSUMER",
-			"group.instance.id=a", "max.poll.interval.ms=1", "fetch.min.bytes=0"},
+			"group.instance.id=a", "max.poll.interval.ms=1", "fetch.min.bytes=0", "fetch.max.bytes=0", "max.partition.fetch.bytes=0", "heartbeat.interval.ms=0"},
 	} {
 		for _, line := range lines {
 			name, value, _ := strings.Cut(line, "=")

@@ -127,8 +127,12 @@ func (v values) ofProducer() ([]kgo.Opt, error) {
 		kgo.ProducerBatchMaxBytes(int32(batch)),
 		kgo.BrokerMaxWriteBytes(int32(max(batch, 100<<20))),
 		kgo.MaxBufferedBytes(int(max(v.number("buffer.memory", 32<<20), 1))),
-		kgo.TransactionTimeout(v.milliseconds("transaction.timeout.ms", 60_000)),
 		kgo.RecordRetries(int(v.number("retries", math.MaxInt32))),
+	}
+	// franz-go refuses a timeout of 0 even without transactions, where Kafka ignores it.
+	transactionTimeout := v.milliseconds("transaction.timeout.ms", 60_000)
+	if transactionTimeout > 0 || v.text("transactional.id", "") != "" {
+		options = append(options, kgo.TransactionTimeout(transactionTimeout))
 	}
 	if acks := v.text("acks", "all"); v.idempotent() && acks != "all" && acks != "-1" {
 		return nil, errors.New("Must set acks to all in order to use the idempotent producer. Otherwise we cannot guarantee idempotence.")
@@ -174,7 +178,8 @@ func (v values) codec() kgo.CompressionCodec {
 	case "lz4":
 		return codec.WithLevel(int(lz4.Level1) << (min(n, 9) - 1))
 	case "zstd":
-		return codec.WithLevel(int(zstd.EncoderLevelFromZstd(n)))
+		// The library's level above SpeedBestCompression is 5 to 40 times slower.
+		return codec.WithLevel(int(min(zstd.EncoderLevelFromZstd(n), zstd.SpeedBestCompression)))
 	}
 	return codec
 }

@@ -69,14 +69,14 @@ var translators = map[string]translator{
 	"partitioner.rack.aware":                   {kinds: producer, option: when(kgo.RackAwarePartitioning)},
 	maxBlock:                                   {kinds: producer, option: checked(long(0))}, // MaxBlock reads it
 	"transactional.id":                         {kinds: producer, option: transactionalID},
-	"transaction.timeout.ms":                   {kinds: producer, option: milliseconds(kgo.TransactionTimeout)},
+	"transaction.timeout.ms":                   {kinds: producer, option: checked(long(0))},
 	"transaction.two.phase.commit.enable":      {kinds: producer, option: one("false", "two-phase commit is not supported")},
 	"retries":                                  {kinds: producer | admin, option: checked(whole(0, math.MaxInt32))},
 
 	"fetch.min.bytes":           {kinds: consumer, option: number(0, kgo.FetchMinBytes)},
 	"fetch.max.bytes":           {kinds: consumer, option: number(0, fetchMaxBytes)},
 	"fetch.max.wait.ms":         {kinds: consumer, option: milliseconds(func(d time.Duration) kgo.Opt { return kgo.FetchMaxWait(max(d, 10*time.Millisecond)) })},
-	"max.partition.fetch.bytes": {kinds: consumer, option: number(0, kgo.FetchMaxPartitionBytes)},
+	"max.partition.fetch.bytes": {kinds: consumer, option: number(0, partitionFetchBytes)},
 	maxPollRecords:              {kinds: consumer, option: checked(positive)}, // MaxPollRecords reads it
 	"isolation.level":           {kinds: consumer, option: isolation},
 	"auto.offset.reset":         {kinds: consumer, option: offsetReset},
@@ -90,7 +90,7 @@ var translators = map[string]translator{
 	remoteAssignor:                  {kinds: consumer | inGroup, option: serverAssignor},
 	"partition.assignment.strategy": {kinds: consumer | inGroup, option: assignors},
 	"session.timeout.ms":            {kinds: consumer | inGroup, option: milliseconds(func(d time.Duration) kgo.Opt { return kgo.SessionTimeout(max(d, 100*time.Millisecond)) })},
-	"heartbeat.interval.ms":         {kinds: consumer | inGroup, option: milliseconds(kgo.HeartbeatInterval)},
+	"heartbeat.interval.ms":         {kinds: consumer | inGroup, option: milliseconds(func(d time.Duration) kgo.Opt { return kgo.HeartbeatInterval(max(d, time.Millisecond)) })},
 	"max.poll.interval.ms":          {kinds: consumer | inGroup, option: milliseconds(func(d time.Duration) kgo.Opt { return kgo.RebalanceTimeout(max(d, 100*time.Millisecond)) })},
 	"enable.auto.commit":            {kinds: consumer | inGroup, option: unless(kgo.DisableAutoCommit)},
 	"auto.commit.interval.ms":       {kinds: consumer | inGroup, option: milliseconds(func(d time.Duration) kgo.Opt { return kgo.AutoCommitInterval(max(d, 100*time.Millisecond)) })},
@@ -110,7 +110,10 @@ const (
 // says beyond that counts as this.
 const maxMessage = 1 << 30
 
-func fetchMaxBytes(n int32) kgo.Opt { return kgo.FetchMaxBytes(min(n, maxMessage)) }
+// Kafka accepts 0 for both limits of a fetch, and franz-go does not. One byte has the same effect,
+// because a broker always returns the first batch.
+func fetchMaxBytes(n int32) kgo.Opt       { return kgo.FetchMaxBytes(min(max(n, 1), maxMessage)) }
+func partitionFetchBytes(n int32) kgo.Opt { return kgo.FetchMaxPartitionBytes(max(n, 1)) }
 
 // metadataAge is metadata.max.age.ms, within what the engine takes: asking once an
 // hour is as good as asking less often.
