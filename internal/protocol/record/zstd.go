@@ -157,14 +157,15 @@ type zstdEncoder struct {
 	level zstd.EncoderLevel
 }
 
-// zstdEncoders has a pool for each level that the library knows.
+// zstdEncoders has a pool for each level that is used. The library's level above them, which it
+// would choose from Kafka's level 18 on, is 5 to 40 times slower and needs tens of megabytes for each encoder.
 var zstdEncoders [zstd.SpeedBestCompression + 1]sync.Pool
 
 func newZstdEncoder(level int, out *output) (*zstdEncoder, error) {
 	if level == 0 {
 		level = 3
 	}
-	l := zstd.EncoderLevelFromZstd(level)
+	l := min(zstd.EncoderLevelFromZstd(level), zstd.SpeedBestCompression)
 	if e, ok := zstdEncoders[l].Get().(*zstdEncoder); ok {
 		e.Reset(out)
 		return e, nil

@@ -37,7 +37,9 @@ func NewCompressor(name string, level int) (c *Compressor, err error) {
 		c.gzip, err = gzip.NewWriterLevel(nil, cmp.Or(level, gzip.DefaultCompression))
 	case "zstd":
 		c.codec = format.Zstd
-		c.zstd, err = zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.EncoderLevelFromZstd(level)), zstd.WithEncoderConcurrency(1),
+		// The library's level above SpeedBestCompression is 5 to 40 times slower.
+		speed := min(zstd.EncoderLevelFromZstd(level), zstd.SpeedBestCompression)
+		c.zstd, err = zstd.NewWriter(nil, zstd.WithEncoderLevel(speed), zstd.WithEncoderConcurrency(1),
 			zstd.WithWindowSize(2*pageSize), zstd.WithLowerEncoderMem(true), zstd.WithEncoderCRC(false), zstd.WithZeroFrames(true),
 			// At the fastest level, pages without repeats, such as ids in hexadecimal, would otherwise be stored as they are.
 			zstd.WithAllLitEntropyCompression(true))
