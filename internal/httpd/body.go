@@ -118,7 +118,7 @@ func (r *Request) DecodeJSON(data []byte, v any) error {
 		if field == "" {
 			field = "the body"
 		}
-		return Errorf(400, "Malformed request: %s must be of type %s.", field, jsonType(mismatch.Type))
+		return Errorf(400, "Malformed request: %.200s must be of type %s.", field, jsonType(mismatch.Type))
 	}
 	if err != nil {
 		return Errorf(400, "Malformed JSON: %v.", err)

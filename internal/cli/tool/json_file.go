@@ -40,12 +40,15 @@ func DecodeJSONFile(data []byte, v any) error {
 		return nil
 	case errors.As(err, &syntax):
 		at := max(syntax.Offset-1, 0)
+		for at > 0 && !utf8.RuneStart(text[at]) {
+			at--
+		}
 		if before := bytes.TrimSpace(text[:at]); bytes.HasSuffix(before, []byte(",")) && bytes.ContainsAny(text[at:at+1], "]}") {
 			comma := int64(bytes.LastIndexByte(text[:at], ','))
 			return AdminOperationError("%s: %s: remove the comma before '%c'", invalid, textPosition(text, comma), text[at])
 		}
 		if r, size := utf8.DecodeRune(text[at:]); size > 1 {
-			// The decoder names only the first byte of a typographic quote or space.
+			// The code point tells a typographic quote or space from the one that it looks like.
 			return AdminOperationError("%s: %s: invalid character %#U", invalid, textPosition(text, at), r)
 		}
 		return AdminOperationError("%s: %s: %v", invalid, textPosition(text, at), err)

@@ -110,6 +110,7 @@ func TestAWrongLineIsRefusedWithItsCause(t *testing.T) {
 		`{"value":1},`:                          "no comma",
 		`{'value':1}`:                           "invalid JSON",
 		`{"value":1,"headers":{"a":"b"}}`:       `"headers" is a list`,
+		`{"value":1,"headers":["a"]}`:           `"headers" is a list`,
 		`{"value":1,"headers":[{"value":"b"}]}`: "header 1: its name",
 		`{"value":1,"timestamp":"today"}`:       "milliseconds",
 		`{"value":1,"timestamp":1700000000000000000}`: "milliseconds",

@@ -116,12 +116,14 @@ func explainJSON(err error) error {
 		return errors.New("the JSON ends too early; each record must be on one line, as jq -c writes it")
 	}
 	wrong, ok := errors.AsType[*json.UnmarshalTypeError](err)
-	switch {
-	case !ok:
+	if !ok {
 		return fmt.Errorf("invalid JSON: %w", err)
+	}
+	path := strings.Split(wrong.Field, ".")
+	switch {
 	case wrong.Field == "":
 		return errors.New(`a record is a JSON object such as {"key":"k","value":"v"}`)
-	case wrong.Field == "headers":
+	case path[0] == "headers" && len(path) <= 2: // the list, or one of its entries
 		return errors.New(`"headers" is a list such as [{"key":"name","value":"v"}]`)
 	case wrong.Field == "timestamp":
 		return errors.New(`"timestamp" is an integer: the milliseconds since 1970`)
