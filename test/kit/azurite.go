@@ -24,7 +24,7 @@ type Azurite struct {
 
 // InstallAzurite fetches Azurite from npm if needed, and returns the script of its blob service.
 func InstallAzurite() (string, error) {
-	modules, err := installNode("azurite@3.35.0") // Later releases need Node.js 22.
+	modules, err := installNode("azurite@3.38.0")
 	return filepath.Join(modules, "azurite", "dist", "src", "blob", "main.js"), err
 }
 

@@ -50,9 +50,9 @@ func InstallChDB(version string) (string, error) {
 	if !found {
 		return "", fmt.Errorf("ClickHouse's engine is available as %s and %s, not %s", ClickHouseCurrent, ClickHouseLongTerm, version)
 	}
-	install := []string{"python3", "-m", "pip", "--python", "env/bin/python", "install", "-q", "--disable-pip-version-check", "--no-deps", "--no-compile"}
-	return installed(packages, func(dir string) error {
-		return commands(dir, []string{"python3", "-m", "venv", "--without-pip", "env"}, append(install, packages...))
+	return installedWithPython(packages, func(dir, python string) error {
+		install := []string{python, "-m", "pip", "--python", "env/bin/python", "install", "-q", "--disable-pip-version-check", "--no-deps", "--no-compile"}
+		return commands(dir, []string{python, "-m", "venv", "--without-pip", "env"}, append(install, packages...))
 	}, "env/bin/python")
 }
 

@@ -13,21 +13,13 @@ func InstallPython() (string, error) {
 
 // InstallPythonSerializers is InstallPython for confluent-kafka with its schema registry client.
 func InstallPythonSerializers() (string, error) {
-	return installPython("confluent-kafka[avro,json,protobuf,schemaregistry]==2.16.1")
+	return installPython("confluent-kafka[avro,json,protobuf,schemaregistry]==2.16.2")
 }
 
 // InstallSchemathesis is InstallPython for schemathesis. Hypothesis is pinned too, because its
 // version decides which inputs a seed gives.
 func InstallSchemathesis() (string, error) {
-	return installPython("schemathesis==4.32.5", "hypothesis==6.177.3")
-}
-
-func installPython(packages ...string) (string, error) {
-	return installed(packages, func(dir string) error {
-		return commands(dir,
-			[]string{"python3", "-m", "venv", "."},
-			append([]string{"bin/pip", "install", "-q", "--disable-pip-version-check"}, packages...))
-	}, "bin/python")
+	return installPython("schemathesis==4.32.5", "hypothesis==6.179.0")
 }
 
 // InstallKafkaJS installs kafkajs, once per user and version, and returns the folder.

@@ -15,6 +15,7 @@
 //	tiered.go   Apache Kafka with Aiven's tiered storage plug-in; the properties for both kinds
 //	barnabas.go our binary: build, start
 //	clock.go    steps of a node's wall clock
+//	python.go   the tree's version of Python, and virtual environments
 //	clients.go  third-party clients in Python and JavaScript: install
 //	debezium.go Debezium's and MongoDB's connectors: install
 //	service.go  a schema registry, a REST proxy or a backup as a process

@@ -4,9 +4,9 @@ package kit
 // It returns a directory for PATH. The client in it has a home directory of its own, so it neither
 // downloads the extensions nor reads the user's settings and secrets.
 func InstallDuckDB() (string, error) {
-	const version = "1.5.5"
-	return installed([]string{"duckdb-cli", version}, func(dir string) error {
-		return commands(dir, []string{"python3", "-m", "venv", "env"},
+	const version = "2.0.0"
+	return installedWithPython([]string{"duckdb-cli", version}, func(dir, python string) error {
+		return commands(dir, []string{python, "-m", "venv", "env"},
 			[]string{"env/bin/pip", "install", "-q", "--disable-pip-version-check", "duckdb-cli==" + version,
 				"duckdb-extension-avro==" + version, "duckdb-extension-iceberg==" + version, "duckdb-extension-httpfs==" + version},
 			[]string{"sh", "-ec", `mkdir bin

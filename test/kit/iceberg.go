@@ -32,8 +32,8 @@ func InstallIceberg() (string, error) {
 
 // InstallLakeReaders is InstallPython for pyiceberg, pyarrow, and DuckDB with its extensions.
 func InstallLakeReaders() (string, error) {
-	return installPython("pyiceberg[pyarrow]==0.12.0", "duckdb==1.5.5", "duckdb-extension-avro==1.5.5",
-		"duckdb-extension-iceberg==1.5.5", "duckdb-extension-httpfs==1.5.5")
+	return installPython("pyiceberg[pyarrow]==0.12.0", "duckdb==2.0.0", "duckdb-extension-avro==2.0.0",
+		"duckdb-extension-iceberg==2.0.0", "duckdb-extension-httpfs==2.0.0")
 }
 
 // RunLakeReaders runs a Python program in the environment of InstallLakeReaders and returns its

@@ -4,7 +4,7 @@ import "path/filepath"
 
 // InstallPythonSchemaParsers is InstallPython for Apache Avro and for protoc, which grpcio-tools contains.
 func InstallPythonSchemaParsers() (string, error) {
-	return installPython("avro==1.12.2", "grpcio-tools==1.86.0")
+	return installPython("avro==1.12.2", "grpcio-tools==1.86.1")
 }
 
 // InstallAvsc is InstallKafkaJS for avsc, an Avro library.
