@@ -10,7 +10,7 @@ import (
 // are no part of its API. A user's module may select a later version than the one that is tested.
 const (
 	engineModule        = "github.com/twmb/franz-go"
-	testedEngineVersion = "v1.22.4"
+	testedEngineVersion = "v1.22.5"
 )
 
 // engineVersionChecked is shared by all clients, since a program has one version of franz-go.

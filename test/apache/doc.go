@@ -6,7 +6,7 @@
 //	go test -methods 'TopicCommandTest' -keep DIR   replays by regular expression, and keeps the logs of failures
 //	go test -methods REGEX -omitted -control    also what the list leaves out, on Apache Kafka's servers
 //
-// It needs root for its namespaces, Java 17 or newer, mvn, unshare and ip.
+// It needs root for its namespaces, Java 25, mvn, unshare and ip.
 //
 // The tests come as jars from Maven Central. All their harnesses start a cluster through two classes,
 // BrokerServer and ControllerServer. The shim puts its own first on the class path, and these run

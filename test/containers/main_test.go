@@ -57,7 +57,7 @@ var buildImages = sync.OnceValue(func() error {
 	if err := engine.ImportDebian("debian:bookworm-slim", base); err != nil {
 		return err
 	}
-	if err := engine.ImportGo("golang:1.26", base, filepath.Join(root, "cmd/barnabas")); err != nil {
+	if err := engine.ImportGo("golang:1.27", base, filepath.Join(root, "cmd/barnabas")); err != nil {
 		return err
 	}
 	commands, err := findBlock("operate/image.md", "sh", "docker build")

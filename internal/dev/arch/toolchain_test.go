@@ -12,8 +12,8 @@ var toolchainLine = regexp.MustCompile(`(?m)^toolchain go(\S+)$`)
 // go line would stop the build of every module that imports this one and names an older Go.
 func TestModulesAskForOneToolchain(t *testing.T) {
 	root := readFile(t, repository, "go.mod")
-	if !strings.Contains(root, "\ngo 1.26.0\n") {
-		t.Error("go.mod must keep the line go 1.26.0; raise the toolchain line instead")
+	if !strings.Contains(root, "\ngo 1.27.0\n") {
+		t.Error("go.mod must keep the line go 1.27.0; raise the toolchain line instead")
 	}
 	want := toolchainLine.FindStringSubmatch(root)
 	if want == nil {
