@@ -117,7 +117,10 @@ func TestReadContinuesFromAnyOffset(t *testing.T) {
 			}
 		}
 	}
-	for range r.Read(t.Context(), p, journaltest.Starts(p)) {
+	for _, err := range r.Read(t.Context(), p, journaltest.Starts(p)) {
+		if err != nil {
+			t.Fatal(err)
+		}
 		break // The iterator must not yield again.
 	}
 }
@@ -171,7 +174,10 @@ func TestPointsAreFoundByNumberAndTime(t *testing.T) {
 		}
 	}
 	var between []state.Header
-	for h := range r.Headers(t.Context(), headers[1].Ended, headers[3].Ended) {
+	for h, err := range r.Headers(t.Context(), headers[1].Ended, headers[3].Ended) {
+		if err != nil {
+			t.Fatal(err)
+		}
 		between = append(between, h)
 	}
 	if !reflect.DeepEqual(between, headers[1:4]) {

@@ -146,7 +146,7 @@ func (j *job) start(ctx context.Context, work func(context.Context) error) {
 func (j *job) stop() {
 	if j.isStarted() {
 		j.cancel()
-		<-j.result
+		<-j.result //nolint:errcheck // the job is abandoned
 		*j = job{}
 	}
 }

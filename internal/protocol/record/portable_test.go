@@ -83,7 +83,7 @@ func TestRepeatOffsetsAreFoundAsByAStrictDecoder(t *testing.T) {
 			}
 			data = append(data, bytes.Repeat(noise, 1+random.IntN(4))...)
 		}
-		for _, block := range [][]byte{s2.Encode(nil, data), s2.EncodeSnappy(nil, data)} {
+		for _, block := range [][]byte{s2.Encode(nil, data), s2.EncodeSnappy(nil, data)} { //nolint:staticcheck // only S2 makes blocks with repeat offsets
 			_, err := snappy.DecodeStrict(nil, block)
 			if got := hasRepeatOffset(block); got != (err != nil) {
 				t.Fatalf("hasRepeatOffset is %v; a strict decoder says %v", got, err)

@@ -66,7 +66,7 @@ func (s *sink) awaitInsert(ctx context.Context, l *lane) error {
 func (s *sink) abandonInsert() {
 	if insert := s.overlap.running; insert != nil {
 		insert.cancel()
-		<-insert.result
+		<-insert.result //nolint:errcheck // the insert is abandoned
 		s.overlap.running = nil
 	}
 }

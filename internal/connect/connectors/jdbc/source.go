@@ -373,7 +373,7 @@ func (s *source) mark(batch connect.Batch, r *tableReader) error {
 func (s *source) Close() error {
 	s.cancel()
 	if s.starting != nil {
-		<-s.starting
+		<-s.starting //nolint:errcheck // a failed start no longer matters
 	}
 	if s.current != nil && s.current.rows != nil {
 		s.current.rows.Abandon()

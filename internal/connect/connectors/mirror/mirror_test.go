@@ -256,15 +256,15 @@ func TestTooManyReplicasNameTheKey(t *testing.T) {
 
 func TestMistakesStopTheStart(t *testing.T) {
 	for lines, want := range map[string]string{
-		"clusters=A":                                       "at least two",
-		"B.bootstrap.servers=":                             "B.bootstrap.servers is required",
-		"A->B.topics=(":                                    "A->B: MirrorSourceConnector: invalid configuration: Invalid configuration topics",
-		"A->B.enabled=yes":                                 "enabled",
-		"replication.policy.class=my.Policy":               "replication.policy.class",
-		"group.filter.class=my.Filter":                     "Java classes cannot be loaded",
-		"A.security.protocol=TLS":                          "security.protocol",
-		"emit.offset-syncs.enabled=false":                  "checkpoints need offset syncs",
-		"A->B.enabled=false;emit.heartbeats.enabled=false": "no flow is enabled",
+		"clusters=A":                                                   "at least two",
+		"B.bootstrap.servers=":                                         "B.bootstrap.servers is required",
+		"A->B.topics=(":                                                "A->B: MirrorSourceConnector: invalid configuration: Invalid configuration topics",
+		"A->B.enabled=yes":                                             "enabled",
+		"replication.policy.class=my.Policy":                           "replication.policy.class",
+		"group.filter.class=my.Filter":                                 "Java classes cannot be loaded",
+		"A.security.protocol=TLS":                                      "security.protocol",
+		"emit.offset-syncs.enabled=false":                              "checkpoints need offset syncs",
+		"A->B.enabled=false;emit.heartbeats.enabled=false":             "no flow is enabled",
 		"B->A.enabled=true;replication.policy.class=" + identityPolicy: "records would loop",
 	} {
 		err := run(t.Context(), properties("127.0.0.1:1", "127.0.0.1:1", strings.Split(lines, ";")...), new(testwait.Log))
