@@ -147,10 +147,6 @@ func (o *observer) takeStops() (stopped string, violations []string) {
 }
 
 // expectStops ends a phase of the test, in which these pods were stopped in this order.
-//
-// On a loaded machine, Kubernetes 1.29.4 can stop a pod twice in a row. Its StatefulSet controller deletes a
-// finished pod by name, and with a stale cache that hits the pod's successor. The updater's log then has one
-// stop. Kubernetes 1.29.15 has the fix, but conda-forge has no build of it.
 func (o *observer) expectStops(phase, want string) {
 	o.t.Helper()
 	if stopped, violations := o.takeStops(); stopped != want || len(violations) > 0 {
