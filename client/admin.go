@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"barnabas/internal/adminconn"
 	"barnabas/internal/base/ptr"
 	"barnabas/internal/base/workers"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // Admin manages a cluster (Admin, AdminClient). It is safe for concurrent use. A call

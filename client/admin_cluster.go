@@ -10,8 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"barnabas/internal/adminconn"
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // Node is a broker or a controller.

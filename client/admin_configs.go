@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"barnabas/internal/adminconn"
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // ConfigResource names a topic, broker, group or other resource that has a configuration.

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"barnabas/internal/adminconn"
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // outcomes holds a value or an error for each resource of a response.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"barnabas/internal/adminconn"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // QuotaEntity names the clients that a quota applies to (ClientQuotaEntity). It maps the types

@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"barnabas/internal/adminconn"
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // NewTopic is a topic to create.

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"barnabas/internal/adminconn"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // TransactionListing is a transactional.id in a list.

@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/clientopt"
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/testnode"
 )
 

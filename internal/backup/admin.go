@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // admin reads the state that does not come from fetched batches: configurations, access rules and the state of groups.

@@ -8,13 +8,13 @@ import (
 	"testing"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/standby"
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/clientopt"
 	"barnabas/internal/objectstore"
 	"barnabas/internal/objectstore/memstore"
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/remotelog/bucket"
 	"barnabas/kafkatest"
 )

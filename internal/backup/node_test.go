@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/journal"
 	"barnabas/internal/backup/state"
@@ -15,6 +14,7 @@ import (
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/clientopt"
 	"barnabas/internal/objectstore"
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/remotelog"

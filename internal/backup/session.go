@@ -9,12 +9,12 @@ import (
 	"sync"
 	"time"
 
-	"barnabas/internal/adminconn"
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/journal"
 	"barnabas/internal/backup/source"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/backup/upkeep"
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/protocol/kafka"
 )
 

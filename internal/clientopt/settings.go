@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 
-	"barnabas/internal/adminconn"
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/security/credentials/login"
 )
 

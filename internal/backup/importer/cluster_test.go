@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/clientkit/groupadmin"
 	"barnabas/internal/clientopt"
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/testnode"
 	"barnabas/kafkatest"

@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"barnabas/internal/adminconn"
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/base/retry"
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/protocol/kafka"
 )
 

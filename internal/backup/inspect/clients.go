@@ -5,7 +5,7 @@ import (
 	"maps"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // NewCluster returns the Cluster of an admin client that was opened with the shared properties.

@@ -11,12 +11,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/backup/generation"
 	"barnabas/internal/backup/importer"
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/base/ptr"
 	"barnabas/internal/objectstore"
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/remotelog/bucket"
 )

@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/testrun"
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/clientopt"
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/testnode"

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/backup/importer"
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/journal"
@@ -16,6 +15,7 @@ import (
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/clientopt"
 	"barnabas/internal/objectstore/memstore"
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/remotelog/bucket"
 	"barnabas/internal/testnode"

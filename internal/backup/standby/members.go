@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
+	"barnabas/internal/protocol/adminconn"
 )
 
 const (

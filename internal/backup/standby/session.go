@@ -10,13 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/backup/importer"
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/journal"
 	"barnabas/internal/backup/restore"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/retry"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // A session applies a point in these steps, each of which compares the point with the standby:

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // SupportedOperations returns the operations that an ACL on a type of resource can name.

@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/base/retry"
 	"barnabas/internal/clientkit/balance/plan"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // metadataLag is how long a broker's metadata may take to show what the controller has done.

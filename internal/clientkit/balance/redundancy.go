@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // Change is a request to the controller about one partition.

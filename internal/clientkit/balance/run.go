@@ -12,9 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/base/retry"
 	"barnabas/internal/clientkit/balance/plan"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // Runner executes plans. Set its exported fields first. It is not safe for concurrent use.

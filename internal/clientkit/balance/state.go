@@ -13,10 +13,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/base/ptr"
 	"barnabas/internal/base/workers"
 	"barnabas/internal/clientkit/balance/plan"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // Broker is a broker that is registered or is named as a replica.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"barnabas/internal/adminconn"
+	"barnabas/internal/protocol/adminconn"
 )
 
 func TestAReassignmentThatEndsDuringTheReadKeepsItsReplicationFactor(t *testing.T) {

@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // The configuration keys of replication throttles (KIP-73).

@@ -13,8 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/clientkit/balance"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // fakePartition is partition 0 of a topic. The brokers in replicas, isr and growing are digits, and the

@@ -15,8 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"barnabas/internal/adminconn"
 	"barnabas/internal/base/posix"
+	"barnabas/internal/protocol/adminconn"
 )
 
 const plaintext = "PLAINTEXT"

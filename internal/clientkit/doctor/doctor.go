@@ -17,9 +17,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/base/workers"
 	"barnabas/internal/clientkit/balance"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // Severity is how urgent a finding is.

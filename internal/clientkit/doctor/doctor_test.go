@@ -20,9 +20,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/clientopt"
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/security/credentials/ca"
 	"barnabas/internal/testnode"
 	"barnabas/kafkatest"

@@ -16,10 +16,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"barnabas/internal/adminconn"
 	"barnabas/internal/base/posix"
 	"barnabas/internal/clientkit/balance"
 	"barnabas/internal/config/protection"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // identity is who responds at an address.

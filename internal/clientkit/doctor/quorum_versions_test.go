@@ -6,7 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"barnabas/internal/adminconn"
+	"barnabas/internal/protocol/adminconn"
 )
 
 func TestBrokersOfTwoReleasesDescribeOneQuorum(t *testing.T) {

@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/base/ptr"
 	"barnabas/internal/clientkit/adminops"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // The types of group that client.GroupDescription has besides Classic and Consumer.

@@ -7,8 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/clientkit/adminops"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // OffsetStore reads and changes the offsets of one group: the start offsets of a share group, or

@@ -8,8 +8,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/clientkit/adminops"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // StreamsGroup describes a streams group, with its members and their tasks as the coordinator sent them.

@@ -14,10 +14,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"barnabas/internal/adminconn"
 	"barnabas/internal/base/ptr"
 	"barnabas/internal/base/workers"
 	"barnabas/internal/clientkit/balance"
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/protocol/kafka"
 )
 

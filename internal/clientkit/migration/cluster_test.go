@@ -9,11 +9,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/clientkit/balance"
 	"barnabas/internal/clientopt"
 	server "barnabas/internal/node"
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )

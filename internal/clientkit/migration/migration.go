@@ -11,9 +11,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"barnabas/internal/adminconn"
 	"barnabas/internal/clientkit/balance"
 	"barnabas/internal/config"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // Severity is the kind of a finding.

@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"barnabas/internal/adminconn"
 	"barnabas/internal/base/ptr"
 	"barnabas/internal/config"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // topicsPerRequest bounds the size of a DescribeConfigs response, which has every key of each topic.

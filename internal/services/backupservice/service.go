@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/backup"
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/status"
@@ -19,6 +18,7 @@ import (
 	"barnabas/internal/clientopt"
 	"barnabas/internal/httpd"
 	"barnabas/internal/objectstore"
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/remotelog/bucket"
 )
 

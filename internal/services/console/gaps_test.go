@@ -4,10 +4,10 @@ import (
 	"testing"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/base/ptr"
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/clientkit/groupadmin"
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/services/console/groups"
 	"barnabas/internal/testnode"
 	"barnabas/kafkatest"

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/services/console/reassignments"
 	"barnabas/internal/testnode"
 )

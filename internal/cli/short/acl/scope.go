@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/cli/short"
 	"barnabas/internal/clientkit/adminops"
+	"barnabas/internal/protocol/adminconn"
 )
 
 func scopeOptions() []short.Option {

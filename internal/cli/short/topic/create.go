@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/adminops"
+	"barnabas/internal/protocol/adminconn"
 )
 
 func createCommand() short.Command {

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/protocol/kafka"
 )
 

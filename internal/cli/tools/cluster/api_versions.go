@@ -13,11 +13,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"barnabas/internal/adminconn"
 	"barnabas/internal/base/posix"
 	"barnabas/internal/base/workers"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/protocol/wire"
 )
 

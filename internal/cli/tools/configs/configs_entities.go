@@ -6,9 +6,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"barnabas/internal/adminconn"
 	"barnabas/internal/base/java"
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // entityNames lists the entities of a kind in the order of Apache Kafka's tools. Brokers are

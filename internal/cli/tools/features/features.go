@@ -10,10 +10,10 @@ import (
 	"strings"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/cli/argparse"
 	"barnabas/internal/cli/levels"
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/protocol/kafka"
 )
 

@@ -10,11 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/base/settings"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/cloudclient"
 	"barnabas/internal/clientopt"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // openAsNode connects for add-controller, whose properties are a node's configuration. If they have

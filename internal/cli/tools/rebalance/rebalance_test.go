@@ -15,12 +15,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tools/reassign"
 	"barnabas/internal/cli/tooltest"
 	"barnabas/internal/clientkit/balance"
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )

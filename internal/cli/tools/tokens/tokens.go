@@ -10,9 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"barnabas/internal/adminconn"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/protocol/kafka"
 )
 

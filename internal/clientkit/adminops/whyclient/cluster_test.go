@@ -7,8 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"barnabas/internal/adminconn"
 	"barnabas/internal/base/testwait"
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )

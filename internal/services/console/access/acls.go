@@ -9,9 +9,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/httpd"
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/services/console/backend"
 )
 

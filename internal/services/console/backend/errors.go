@@ -8,10 +8,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/formats/registryclient"
 	"barnabas/internal/httpd"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // HTTPError translates an error of a client. nil, an *httpd.Error and the error of a cancelled

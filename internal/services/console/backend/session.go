@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/clientkit/cloudclient"
 	"barnabas/internal/clientopt"
 	"barnabas/internal/formats/registryclient"
 	"barnabas/internal/httpd"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // fetchMemory bounds the decoded records of one fetch response.

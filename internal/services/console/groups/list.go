@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/base/ptr"
 	"barnabas/internal/base/workers"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/clientkit/groupadmin"
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/services/console/backend"
 )
 

@@ -5,9 +5,9 @@ import (
 	"errors"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/clientkit/groupadmin"
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/services/console/backend"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/clientkit/groupadmin"
+	"barnabas/internal/protocol/adminconn"
 )
 
 const streamsType = groupadmin.StreamsType

@@ -12,8 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/httpd"
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/services/console/backend"
 )
 

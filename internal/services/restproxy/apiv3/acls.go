@@ -12,10 +12,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/base/ptr"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/httpd"
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/services/restproxy/backend"
 )
 

@@ -19,12 +19,12 @@ import (
 	"sync"
 
 	"barnabas/client"
-	"barnabas/internal/adminconn"
 	"barnabas/internal/base/bounded"
 	"barnabas/internal/clientkit/cloudclient"
 	"barnabas/internal/clientopt"
 	"barnabas/internal/formats/registryclient"
 	"barnabas/internal/httpd"
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/protocol/kafka"
 )
 
