@@ -8,7 +8,7 @@ import (
 
 // Number is the version of this tree. contrib/package/version reads this line for the packages.
 // A test in internal/dev/arch names the files that have to repeat it.
-const Number = "0.5.0"
+const Number = "0.6.0"
 
 // OfBuild returns the version and, if the build recorded it, the commit: "v0.4.0 (commit 0123456789ab)".
 // The form is that of a module version, which releases before 0.4 printed in its place.
