@@ -112,19 +112,6 @@ func TestPlainClientRetriesClosedConnectionsOnlyAfterAResponse(t *testing.T) {
 	}
 }
 
-func TestEngineOfAConsumerRetriesClosedConnections(t *testing.T) {
-	t.Parallel()
-	proxy := newTap(t, testnode.Start(t, kafkatest.Topic("a", 1)))
-	consumer := proxy.consumer("group.id", "g")
-	noFailure(t, consumer.Subscribe([]string{"a"}, client.RebalanceListener{}))
-	_, err := consumer.PartitionsFor(testwait.Context(t), "a")
-	noFailure(t, err)
-	engine := engineOf(consumer)
-	proxy.loseResponse(kmsg.DescribeCluster, func() { proxy.loseResponse(kmsg.DescribeCluster, proxy.beginOutage) })
-	_, err = kmsg.NewPtrDescribeClusterRequest().RequestWith(testwait.Context(t), engine)
-	noFailure(t, err)
-}
-
 func TestEndOfTransactionIsRepeatedUntilItsOutcomeIsKnown(t *testing.T) {
 	t.Parallel()
 	node := testnode.Start(t, kafkatest.Topic("a", 1))

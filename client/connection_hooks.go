@@ -39,8 +39,6 @@ func dialedConn(conn net.Conn) net.Conn {
 		return dialedConn(c.Conn)
 	case *laterConn:
 		return dialedConn(c.Conn)
-	case *relay:
-		return dialedConn(c.broker)
 	}
 	return conn
 }

@@ -61,11 +61,11 @@ func TestHooksGetTheDialersConnectionsAndClosedOnesAreStillRetried(t *testing.T)
 			noFailure(t, sendOne(t, producer, "1"), producer.Close())
 			testwait.Until(t, "the hook has seen the record", func() bool { return hook.records.Load() == 1 })
 		},
-		"engine of a consumer": func(t *testing.T, proxy *tap, dialer kgo.Opt, hook *connectionTypes) {
+		"consumer": func(t *testing.T, proxy *tap, dialer kgo.Opt, hook *connectionTypes) {
 			consumer, err := client.NewConsumer(proxy.properties([]string{"group.id", "g"}), new(logBuffer).option(), client.EngineOption(dialer, kgo.WithHooks(hook)))
 			noFailure(t, err)
-			noFailure(t, consumer.Subscribe([]string{"a"}, client.RebalanceListener{}))
-			noFailure(t, engineOf(consumer).Ping(testwait.Context(t)), consumer.Close())
+			_, err = consumer.PartitionsFor(testwait.Context(t), "a")
+			noFailure(t, err, consumer.Close())
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

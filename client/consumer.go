@@ -39,8 +39,6 @@ type Consumer struct {
 	polls   sync.Mutex  // held by Poll, Subscribe, Assign, Unsubscribe and Close
 	polling atomic.Bool // set during Poll, and during the whole of Consume
 
-	opening sync.Mutex // held while Engine opens a link
-
 	mu sync.Mutex
 	// All fields below, and all that they point to, are guarded by mu.
 	closed       bool // Close has begun
@@ -55,10 +53,6 @@ type Consumer struct {
 	metadata     metadataCache
 	member       *member // nil unless a subscription has been polled
 	coordinator  int32   // -1 if unknown
-
-	link       *engineLink // the one of the next two that is in use, or nil
-	groupLink  *engineLink // nil unless Engine has been called with a subscription
-	directLink *engineLink // nil unless it has been called without one
 
 	lastCommit     chan struct{} // closed when the newest commit has ended; nil before the first
 	nextAutoCommit time.Time
@@ -75,16 +69,14 @@ type Consumer struct {
 
 // subscription is what the application asked to read.
 type subscription struct {
-	named    []string                         // the topics of Subscribe
-	topics   []string                         // the same, except for changes through Engine
-	left     bool                             // LeaveGroup of Engine has ended the membership
+	topics   []string                         // the topics of Subscribe
 	pattern  func(topic string) (bool, error) // reports whether the whole name matches
 	regex    string                           // the pattern for the broker; empty if RE2 cannot express it
 	manual   bool                             // Assign
 	listener RebalanceListener
 }
 
-func (s subscription) usesGroup() bool { return s.pattern != nil || len(s.topics)+len(s.named) > 0 }
+func (s subscription) usesGroup() bool { return s.pattern != nil || len(s.topics) > 0 }
 
 func (s subscription) includes(topic string) bool {
 	if s.pattern == nil {
@@ -143,7 +135,7 @@ func (c *Consumer) Subscribe(topics []string, listener RebalanceListener) error 
 	if slices.Contains(topics, "") {
 		return illegal("Subscribe: a topic without a name")
 	}
-	return c.subscribe(subscription{named: slices.Clone(topics), topics: slices.Clone(topics), listener: listener})
+	return c.subscribe(subscription{topics: slices.Clone(topics), listener: listener})
 }
 
 // SubscribePattern is Subscribe for all present and future topics whose whole name
@@ -184,9 +176,6 @@ func (c *Consumer) subscribe(s subscription) error {
 	case c.subscription.manual:
 		return illegal("Subscribe: partitions are assigned by hand")
 	}
-	c.link.syncLocked()
-	c.useLinkLocked(c.groupLink)
-	c.link.keepAddedLocked(&s)
 	c.subscription = s
 	if c.member != nil {
 		c.member.resubscribed = true
@@ -222,7 +211,6 @@ func (c *Consumer) Assign(partitions ...TopicPartition) error {
 	case c.subscription.usesGroup():
 		return illegal("Assign: there is a subscription")
 	}
-	c.link.syncLocked()
 	c.subscription = subscription{manual: true}
 	c.autoCommitIfDueLocked()
 	c.removePartitionsLocked(slices.DeleteFunc(c.assignmentLocked(), func(tp TopicPartition) bool { return keep[tp] }))
@@ -298,15 +286,11 @@ func (c *Consumer) shutDown(ctx context.Context, how departure) error {
 	c.release(ctx, how)
 	c.mu.Lock()
 	c.stopped = true
-	links := []*engineLink{c.groupLink, c.directLink}
 	if c.timer != nil {
 		c.timer.Stop()
 	}
 	c.mu.Unlock()
 	c.stopRequests()
-	for _, link := range links {
-		link.close()
-	}
 	c.tasks.Wait()
 	c.closeFetchSessions(ctx)
 	c.engine.Close()
@@ -323,7 +307,6 @@ func (c *Consumer) release(ctx context.Context, how departure) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.subscription = subscription{}
-	c.useLinkLocked(c.directLink)
 }
 
 // giveUp commits, gives up the assignment and ends the membership. The caller holds polls.
@@ -429,7 +412,7 @@ func (c *Consumer) limited(ctx context.Context) (context.Context, context.Cancel
 func (c *Consumer) Subscription() []string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return slices.Clone(c.subscription.named)
+	return slices.Clone(c.subscription.topics)
 }
 
 // Assignment returns the partitions that the consumer reads, sorted.

@@ -340,7 +340,7 @@ func TestEngineOptionsAreHonouredOrNamed(t *testing.T) {
 	if !strings.Contains(log.String(), "options=[MaxConcurrentFetches]") || c.GroupMetadata().InstanceID != "i" {
 		t.Errorf("%+v, log: %s", c.GroupMetadata(), &log)
 	}
-	noFailure(t, c.Assign(a0), engineOf(c).Ping(testwait.Context(t)))
+	noFailure(t, c.Assign(a0))
 	same(t, poll(t, c, 1), "0")
 	noFailure(t, c.Close())
 	if _, err := client.NewConsumer(with(node), client.EngineOption(kgo.ShareGroup("s"))); err == nil || !strings.Contains(err.Error(), "ShareGroup") {

@@ -40,10 +40,6 @@ type offsetCommit struct {
 func (c *Consumer) CommitSync(ctx context.Context, offsets Offsets) error {
 	defer c.runCallbacks()
 	c.mu.Lock()
-	link := c.link
-	if link != nil {
-		c.unlocked(func() { link.awaitCommits(ctx) })
-	}
 	commit, err := c.queueCommitLocked(offsets)
 	c.mu.Unlock()
 	if commit == nil {
@@ -52,9 +48,6 @@ func (c *Consumer) CommitSync(ctx context.Context, offsets Offsets) error {
 	limited, cancel := c.limited(ctx)
 	defer cancel()
 	err = c.runCommit(limited, commit, transient)
-	if link != nil && err == nil {
-		link.reportCommits(limited)
-	}
 	return outOfTime(ctx, err, "commit to group "+c.group.GroupID)
 }
 
@@ -194,7 +187,6 @@ func (c *Consumer) recordCommitted(offsets Offsets) {
 			p.committed = &offset
 		}
 	}
-	c.link.committedLocked()
 }
 
 // commitRejected handles the error of a member's commit. A commit that only raced with a
@@ -248,9 +240,6 @@ func awaitClosed(ctx context.Context, ch <-chan struct{}) bool {
 // awaitCommits waits for the commits that have been started.
 func (c *Consumer) awaitCommits(ctx context.Context) {
 	c.mu.Lock()
-	if link := c.link; link != nil {
-		c.unlocked(func() { link.awaitCommits(ctx) })
-	}
 	last := c.lastCommit
 	c.mu.Unlock()
 	awaitClosed(ctx, last)

@@ -169,9 +169,6 @@ func (h *consumerHooks) onBuffered(records []*Record) {
 }
 
 func (h *consumerHooks) onPolled(records *Records) {
-	if records.ofEngine {
-		return
-	}
 	for _, hook := range h.unbuffered {
 		for _, p := range records.partitions {
 			for _, record := range p.records {

@@ -128,8 +128,7 @@ func (c *Consumer) fetchRequestLocked(f *fetcher) (*kmsg.FetchRequest, map[Topic
 	request.IsolationLevel = c.isolation
 	request.MaxWaitMillis = int32(c.fetching.maxWait.Milliseconds())
 	request.MinBytes = c.fetching.minBytes
-	maxBytes, maxPartitionBytes := c.fetchSizesLocked()
-	request.MaxBytes = maxBytes
+	request.MaxBytes = c.fetching.maxBytes
 	if c.fetchMemory > 0 {
 		request.MaxBytes = min(request.MaxBytes, max(f.wireBytes, minWireBytes))
 	}
@@ -166,7 +165,7 @@ func (c *Consumer) fetchRequestLocked(f *fetcher) (*kmsg.FetchRequest, map[Topic
 		one.Partition = p.Partition
 		one.FetchOffset = p.position
 		one.CurrentLeaderEpoch = p.leaderEpoch
-		one.PartitionMaxBytes = maxPartitionBytes
+		one.PartitionMaxBytes = c.fetching.maxPartitionBytes
 		if c.fetchMemory > 0 && !c.noPausedRecords {
 			// Every partition may be paused while it holds its share.
 			one.PartitionMaxBytes = min(one.PartitionMaxBytes, max(request.MaxBytes/int32(len(c.partitions)), p.batchBytes, minWireBytes))

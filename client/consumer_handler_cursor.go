@@ -28,8 +28,6 @@ func (c *Consumer) newCursorsLocked(records Records) []handlerCursor {
 
 // removeCursorsLocked moves each partition back to its first unfinished record.
 func (c *Consumer) removeCursorsLocked(cursors []handlerCursor) {
-	c.link.syncLocked() // a seek through Engine drops a cursor too
-	defer c.link.syncLocked()
 	moved := false
 	for i := range cursors {
 		cursor := &cursors[i]

@@ -18,8 +18,6 @@ type partitionState struct {
 	TopicPartition
 	active bool // a Poll or Position has asked for it; until then no request is sent
 	paused bool
-	// withdrawn is set if the partition was removed or purged through Engine. It then counts as paused.
-	withdrawn bool
 
 	// version counts seeks, resets and the removal. A response is ignored if the version
 	// has changed since its request.
@@ -105,7 +103,6 @@ func (p *partitionState) source(now time.Time) int32 {
 }
 
 func (c *Consumer) addPartitionsLocked(partitions []TopicPartition) {
-	defer c.link.assignedLocked(partitions)
 	for _, tp := range partitions {
 		if c.partitions[tp] != nil {
 			continue
@@ -129,7 +126,6 @@ func (c *Consumer) removePartitionsLocked(partitions []TopicPartition) {
 			delete(c.partitions, tp)
 		}
 	}
-	c.link.removedLocked(partitions)
 	c.inactive = true // the next Poll fetches from brokers whose buffered data was dropped
 	c.notifyLocked()
 }

@@ -11,7 +11,6 @@ import (
 type Records struct {
 	partitions []polledPartition
 	count      int
-	ofEngine   bool          // the client of Engine has read them, and has called the hooks
 	loop       *loopProgress // nil without enable.auto.commit, and for a handler
 }
 
@@ -120,11 +119,11 @@ func (c *Consumer) awaitRecordsLocked(ctx context.Context) (Records, error) {
 		if ctx.Err() != nil {
 			return Records{}, endOf(ctx)
 		}
-		if r := c.takeAnyRecordsLocked(); r.count > 0 || c.reportProgress && len(r.partitions) > 0 {
+		if r := c.takeRecordsLocked(); r.count > 0 || c.reportProgress && len(r.partitions) > 0 {
 			return r, nil
 		}
 		if len(c.callbacks) == 0 && !c.failed { // both may have changed since serveLocked looked
-			c.waitLocked(ctx, c.closing.Done(), c.link.pollDeadline(c.autoCommitDeadlineLocked()))
+			c.waitLocked(ctx, c.closing.Done(), c.autoCommitDeadlineLocked())
 		}
 	}
 }
@@ -142,7 +141,7 @@ func (c *Consumer) TryPoll() (records Records, err error) {
 	if err := c.serveLocked(); err != nil {
 		return Records{}, err
 	}
-	return c.watchLoopLocked(c.takeAnyRecordsLocked()), nil
+	return c.watchLoopLocked(c.takeRecordsLocked()), nil
 }
 
 // enterPoll sets polling and takes polls and mu, until exitPoll.
@@ -172,7 +171,6 @@ func (c *Consumer) lockPoll(ctx context.Context) {
 }
 
 func (c *Consumer) unlockPoll() {
-	c.link.syncLocked()
 	if m := c.member; m != nil {
 		m.inPoll, m.lastPoll = false, time.Now()
 	}
@@ -197,19 +195,15 @@ func (c *Consumer) serveLocked() error {
 	case !c.subscription.usesGroup() && !c.subscription.manual:
 		return illegal("Poll: nothing is subscribed to, and nothing is assigned")
 	}
-	c.link.syncLocked()
-	c.link.serveLocked()
-	c.directLink.warnIfUnusedLocked()
 	if len(c.callbacks) > 0 {
 		c.unlocked(c.runCallbacks)
 	}
-	if c.subscription.usesGroup() && !c.subscription.left {
+	if c.subscription.usesGroup() {
 		c.rebalanceLocked()
 	}
 	if c.closing.Err() != nil {
 		return ErrClosed // Close must not commit records that nobody processes
 	}
-	c.link.syncLocked() // callbacks and listeners may have used Engine
 	if c.inactive {
 		c.inactive = false
 		for _, p := range c.partitions {
@@ -241,9 +235,6 @@ func (c *Consumer) withholdsRecordsLocked() bool {
 // takeRecordsLocked removes up to max.poll.records from the buffers and moves the positions.
 func (c *Consumer) takeRecordsLocked() (r Records) {
 	if c.withholdsRecordsLocked() {
-		return r
-	}
-	if c.link.lagsLocked(c.ready) {
 		return r
 	}
 	drained := false

@@ -109,8 +109,6 @@ func (c *Consumer) SeekTo(partition TopicPartition, offset OffsetAndMetadata) er
 	if err != nil {
 		return err
 	}
-	c.link.syncLocked() // an earlier seek through Engine must not win
-	defer c.link.syncLocked()
 	c.seekLocked(states[0], offset)
 	states[0].adoptTopic()
 	if states[0].active {
@@ -120,7 +118,6 @@ func (c *Consumer) SeekTo(partition TopicPartition, offset OffsetAndMetadata) er
 }
 
 func (c *Consumer) seekLocked(p *partitionState, to OffsetAndMetadata) {
-	c.link.reclaimLocked(p)
 	c.loop.soughtLocked(p)
 	p.dropCursor()
 	p.begun = to.Offset
@@ -153,10 +150,7 @@ func (c *Consumer) seekToTimestamp(ctx context.Context, call string, timestamp i
 	if err != nil {
 		return err
 	}
-	c.link.syncLocked() // an earlier seek through Engine must not win
-	defer c.link.syncLocked()
 	for _, p := range states {
-		c.link.reclaimLocked(p)
 		c.loop.soughtLocked(p)
 		p.dropCursor()
 		c.resetLocked(p, timestamp)
@@ -183,8 +177,6 @@ func (c *Consumer) Rewind(ctx context.Context) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.link.syncLocked() // an earlier seek through Engine must not win
-	defer c.link.syncLocked()
 	for _, tp := range assigned {
 		p := c.partitions[tp]
 		if offset, ok := offsets[tp]; ok && p != nil {
@@ -221,7 +213,6 @@ func (c *Consumer) setPaused(call string, paused bool, partitions []TopicPartiti
 		changed = changed || p.paused != paused && p.active
 		p.paused, c.failed = paused, c.failed || p.err != nil
 	}
-	c.link.setPausedLocked(paused, partitions)
 	if changed {
 		c.advanceLocked()
 	}
@@ -232,7 +223,7 @@ func (c *Consumer) setPaused(call string, paused bool, partitions []TopicPartiti
 func (c *Consumer) Paused() []TopicPartition {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return slices.DeleteFunc(c.assignmentLocked(), func(tp TopicPartition) bool { return !c.partitions[tp].paused || c.partitions[tp].withdrawn })
+	return slices.DeleteFunc(c.assignmentLocked(), func(tp TopicPartition) bool { return !c.partitions[tp].paused })
 }
 
 // finishLookUp passes each partition that still waits for a response to apply.
@@ -263,7 +254,6 @@ func (c *Consumer) lookUpCommitted(partitions []partitionRequest) {
 			c.retryOrFailLocked(p, failures[p.TopicPartition])
 		case ok:
 			p.committed = &offset
-			c.link.committedLocked()
 			c.setPositionLocked(p, offset.Offset, epochOrUnknown(offset.LeaderEpoch))
 		default:
 			c.resetByPolicyLocked(p, ErrNoOffset)

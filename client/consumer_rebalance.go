@@ -85,7 +85,7 @@ func (c *Consumer) revokeLocked(m *member, partitions []TopicPartition) bool {
 	if len(partitions) == 0 {
 		return true
 	}
-	if !m.committed && (c.autoCommit > 0 || c.lastCommit != nil || c.link != nil) {
+	if !m.committed && (c.autoCommit > 0 || c.lastCommit != nil) {
 		m.committing = true
 		c.tasks.Go(func() {
 			ctx, cancel := context.WithTimeout(m.stop, min(closeLimit, c.pollLimit))
@@ -153,9 +153,6 @@ func (c *Consumer) dropPartitions(ctx context.Context, partitions []TopicPartiti
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if link := c.link; link != nil && notify != nil {
-		c.unlocked(func() { link.awaitCommits(ctx) }) // those that the listener has started
-	}
 	c.removePartitionsLocked(partitions)
 	c.member.releases++
 }

@@ -132,12 +132,6 @@
 //	consumer.go              Consumer: open, subscribe, assign, close
 //	consumer_config.go       a consumer's settings
 //	consumer_engine_options.go  franz-go's options and hooks in a Consumer
-//	consumer_engine.go       the deprecated Consumer.Engine: a linked franz-go client
-//	consumer_engine_group.go the private group of that client
-//	consumer_engine_subscription.go  its changes of topics and membership
-//	consumer_engine_direct.go  that client without a subscription
-//	consumer_engine_calls.go the calls that only that client's log shows
-//	consumer_engine_relay.go the connections of that client
 //	consumer_poll.go         Poll, TryPoll and Records
 //	consumer_loop.go         how far a loop over Records has come, for automatic commits
 //	consumer_handler.go      Consume and ConsumeBatches

@@ -6,11 +6,11 @@ import (
 	"sync"
 )
 
-// The producer and Consumer.Engine learn of some events only from franz-go's log messages, which
+// The producer learns of some events only from franz-go's log messages, which
 // are no part of its API. A user's module may select a later version than the one that is tested.
 const (
 	engineModule        = "github.com/twmb/franz-go"
-	testedEngineVersion = "v1.22.5"
+	testedEngineVersion = "v1.22.6"
 )
 
 // engineVersionChecked is shared by all clients, since a program has one version of franz-go.
@@ -34,7 +34,7 @@ func warnOfUntestedEngine(log *slog.Logger, modules []*debug.Module) {
 		}
 		if m.Version != testedEngineVersion {
 			log.Warn("package client was not tested with this version of franz-go; if its log messages differ, the producer can fail records "+
-				"that it would retry, and calls through Consumer.Engine can be missed", "version", m.Version, "tested", testedEngineVersion)
+				"that it would retry", "version", m.Version, "tested", testedEngineVersion)
 		}
 	}
 }

@@ -93,14 +93,8 @@ func watchSilence(ofProperties, ofApplication []kgo.Opt, beforeWrite func() erro
 	first, properties := splitDialOptions(ofProperties)
 	last, application := splitDialOptions(ofApplication)
 	w.dialOptions = slices.Concat(first, last)
-	properties = append(properties, kgo.Dialer(w.dialUnlessSilent), kgo.WithHooks(&w.contact), silenceHook{Opt: kgo.WithHooks(w), watch: w})
+	properties = append(properties, kgo.Dialer(w.dialUnlessSilent), kgo.WithHooks(&w.contact, w))
 	return properties, application, kgo.ValidateOpts(w.dialOptions...)
-}
-
-// silenceHook is the option that installs a watch. Its type lets an engineLink leave it out.
-type silenceHook struct {
-	kgo.Opt
-	watch *silenceWatch
 }
 
 func splitDialOptions(options []kgo.Opt) (dialOptions, others []kgo.Opt) {

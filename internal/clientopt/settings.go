@@ -58,9 +58,6 @@ type Settings struct {
 	IsolateInvalid bool
 	// BeforeWrite is called, from any goroutine, before each write to a broker. An error fails the write.
 	BeforeWrite func() error
-	// LeaveUnlisted has no effect, because every client leaves a broker that hangs and is no longer listed.
-	// The type of client.Option exposes the field, so it stays.
-	LeaveUnlisted bool
 	// Assignors holds a consumer's []client.Assignor, a type that this package cannot name.
 	Assignors any
 	// NewIAM returns the mechanism of a login to Amazon MSK. It is nil unless the program links AWS's SDK.

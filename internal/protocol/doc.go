@@ -5,6 +5,7 @@
 //	logstate      leader epochs, producer snapshots and transaction indexes
 //	wire          request headers, the table of APIs, and the cost of decoding
 //	peer          the client for all traffic between nodes
+//	adminconn     the routing of admin requests to brokers or controllers
 //	unread        the first record that a group has still to read
 //	classicgroup  the requests of a member of a classic group
 package protocol
