@@ -10,7 +10,7 @@ require (
 	barnabas/test/kit v0.0.0
 	github.com/IBM/sarama v1.63.0
 	github.com/minio/minio-go/v7 v7.4.1
-	github.com/twmb/franz-go v1.22.5
+	github.com/twmb/franz-go v1.22.6
 	github.com/twmb/franz-go/pkg/kmsg v1.15.3
 	go.mongodb.org/mongo-driver/v2 v2.11.0
 	golang.org/x/sys v0.51.0

@@ -12,8 +12,8 @@ import (
 )
 
 // decodePartition is kgo.ProcessFetchPartition, except that it stops at the first malformed
-// record. franz-go drops such a record and the rest of its batch, and goes on with the next
-// batch without an error.
+// record. Without an error, franz-go drops a record that repeats an offset and all records of a batch
+// that declares none, and returns a record whose offset is beyond its batch.
 //
 // It returns the records before the fault, and a next offset from which a fetch meets the fault
 // again. The fault is the partition's error only if that offset is not past options.Offset.
@@ -23,7 +23,7 @@ func decodePartition(options kgo.ProcessFetchPartitionOpts, p *kmsg.FetchRespons
 		checker.endBatch()
 		onBatch(m)
 	})
-	if checker.fault == nil {
+	if checker.fault == nil || checker.faultOffset > next {
 		return decoded, next
 	}
 	decoded.Records = slices.DeleteFunc(decoded.Records, func(r *Record) bool { return r.Offset >= checker.faultOffset })
@@ -93,9 +93,14 @@ func (c *batchChecker) Decompress(src []byte, codec kgo.CompressionCodecType) ([
 
 // endBatch checks the current batch unless Decompress has, and moves to the next.
 func (c *batchChecker) endBatch() {
-	size, _, compressed := batchAt(c.batches)
-	if c.batches[batchMagicAt] == 2 && !compressed {
+	size, count, compressed := batchAt(c.batches)
+	switch {
+	case c.batches[batchMagicAt] != 2 || size < batchOverhead:
+	case !compressed:
 		c.checkBatch(c.batches[batchOverhead:size])
+	case count == 0 && size > batchOverhead:
+		// franz-go does not decompress such a batch. If that is impossible, nothing contradicts its header.
+		_, _ = c.Decompress(c.batches[batchOverhead:size], kgo.CompressionCodecType(c.batches[batchAttributesAt+1]&7))
 	}
 	c.batches = c.batches[size:]
 }

@@ -195,3 +195,29 @@ func BenchmarkDecodePartition(b *testing.B) {
 		}
 	})
 }
+
+// franz-go skips a damaged batch if the offsets of later ones show that it lies before the position.
+func TestADamagedBatchBeforeThePositionCostsNoRecord(t *testing.T) {
+	five := encodeRecords("value", nil, 0, 1, 2, 3, 4)
+	c := &Consumer{}
+	c.fetching.decompressor = kgo.DefaultDecompressor()
+	for _, codec := range []kgo.CompressionCodecType{kgo.CodecNone, kgo.CodecSnappy} {
+		wrongChecksum := encodeBatch(0, 5, 4, codec, five)
+		wrongChecksum[batchMagicAt+1]++
+		short := encodeBatch(0, 5, 4, codec, five)[:batchOverhead-1]
+		binary.BigEndian.PutUint32(short[batchLengthAt:], uint32(len(short)-batchLengthAt-4))
+		for name, damaged := range map[string][]byte{
+			"checksum":     wrongChecksum,
+			"length":       short,
+			"first offset": encodeBatch(1000, 3, 2, codec, encodeRecords("value", nil, 0, 1, 2)),
+		} {
+			batches := slices.Concat(damaged, encodeBatch(5, 5, 4, codec, five), encodeBatch(10, 5, 4, codec, five))
+			partitions := []kmsg.FetchResponseTopicPartition{{RecordBatches: batches}}
+			response := &kmsg.FetchResponse{Topics: []kmsg.FetchResponseTopic{{Topic: "a", Partitions: partitions}}}
+			r := c.decodeFetch(kgo.BrokerMetadata{}, response, map[TopicPartition]partitionRequest{{Topic: "a"}: {position: 5}}, &decodeLimit{})[0]
+			if len(r.records) != 10 || r.next != 15 || r.err != nil {
+				t.Errorf("%s, codec %d: %d records, next offset %d, %v", name, codec, len(r.records), r.next, r.err)
+			}
+		}
+	}
+}

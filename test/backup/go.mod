@@ -7,7 +7,7 @@ toolchain go1.27.5
 require (
 	barnabas v0.0.0
 	barnabas/test/kit v0.0.0
-	github.com/twmb/franz-go v1.22.5
+	github.com/twmb/franz-go v1.22.6
 	github.com/twmb/franz-go/pkg/kadm v1.20.1
 	github.com/twmb/franz-go/pkg/kmsg v1.15.3
 )

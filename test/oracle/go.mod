@@ -9,7 +9,7 @@ require (
 	barnabas/test/kit v0.0.0
 	github.com/klauspost/compress v1.21.1
 	github.com/pierrec/lz4/v4 v4.2.1
-	github.com/twmb/franz-go v1.22.5
+	github.com/twmb/franz-go v1.22.6
 	github.com/twmb/franz-go/pkg/kadm v1.20.1
 	github.com/twmb/franz-go/pkg/kmsg v1.15.3
 )
