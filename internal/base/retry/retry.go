@@ -1,5 +1,5 @@
 // Package retry provides what loops that repeat a failed step have in common: a pause that a
-// context can end, and a limit on the log lines that the failures cause. Callers choose the delays.
+// context can end, delays that double, and a limit on the log lines that the failures cause.
 package retry
 
 import (
