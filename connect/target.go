@@ -81,6 +81,7 @@ var ErrUnconfirmed = errors.New("the write had no effect")
 // RefusalLimiter is implemented by a connector with a key of its own in place of
 // errors.max.consecutive.refusals.
 type RefusalLimiter interface {
-	// RefusalLimit returns the key and its value.
+	// RefusalLimit returns the key and its value. A sink's key should have the default -1,
+	// with which the number of refusals in a row does not by itself stop the task.
 	RefusalLimit() (key string, limit int)
 }

@@ -32,7 +32,7 @@
 //     are settled, but it does not count as a successful write.
 //   - Run: the pending records of a topic that were refused in a row, with no later write yet. Its length, the
 //     "refusals in a row", counts distinct records, and not their retries or probes. A run is long if it has more
-//     records than the Limit, or than the default if the limit is zero.
+//     records than a Limit above zero, and otherwise if it has more than 100.
 //   - Probe: an attempt of one untried record behind a long run, to see whether the target accepts anything.
 //   - Pass: one iteration over the pending records, in the order of arrival, that tries those that are due.
 //   - Turn: the time for which the queue may start attempts before it lets the worker poll Kafka and commit.
@@ -48,7 +48,7 @@
 // not skipped, any other refusal stops the task at that record. If they are skipped, the record becomes pending: it
 // is written again on its own schedule, while later records go ahead. The comment on Queue lists these states.
 //
-// Both examples assume that bad records are skipped and that the user has not set the limit.
+// Both examples assume that bad records are skipped and that there is no limit, which is the default.
 //
 // Suppose that a row lacks its parent, that the sink sets ByContent, and that there is a dead letter queue. If the
 // parent arrives, a retry succeeds. Otherwise the row is bad after its required retries, and the records that have
@@ -62,8 +62,8 @@
 //
 //  1. A record whose refusal is not certain is skipped only after its required retries. It also needs a later write,
 //     from which the retries then count. There are two exceptions, in which no later write is needed: the limit is
-//     zero; or the user has not set the limit, the refusal is by content, and there is a dead letter queue or the
-//     record has a bad key. Neither exception applies to a refusal that looks like an outage. Apart from all this, a
+//     zero; or there is no limit, the refusal is by content, and there is a dead letter queue or the record has a
+//     bad key. Neither exception applies to a refusal that looks like an outage. Apart from all this, a
 //     record that has had its required retries is skipped as soon as a later record with its key is written
 //     (invariant 2), whatever its refusal, and even if that write is unconfirmed.
 //  2. A record is never written after a later one with its key. The later record is tried only right after the
@@ -75,7 +75,7 @@
 //  6. A repeated call writes no record that an earlier call has finished.
 //  7. During a long run, new records of its topic become pending, and only probes try them. Suppose that the run
 //     needs a later write, that no probe succeeds and that no other topic is written. The task then waits if the
-//     refusal looks like an outage, and otherwise fails. A limit above zero that the user has set allows no probes.
+//     refusal looks like an outage, and otherwise fails. A limit above zero allows no probes.
 //  8. The end of a turn loses no progress, neither of a search nor of a pass through the pending records.
 //  9. A record that is refused by content is retried until the task has read what its other topics had when the
 //     record's retries ended. That wait ends early if the task's reading stands still or the queue is full.

@@ -158,7 +158,7 @@ func TestModelSkipsNoGoodRecordWhenEverythingIsRefusedForAWhile(t *testing.T) {
 func TestModelWithADeadLetterQueueSettlesEveryRefusalByContent(t *testing.T) {
 	for seed := range uint64(60) {
 		m := newModel(t, seed)
-		m.reopen(Config{Tolerant: true, HasDeadLetters: true, Limit: Limit{Count: 1 + m.random.IntN(4)}})
+		m.reopen(Config{Tolerant: true, HasDeadLetters: true, Limit: DefaultLimit, probeAfter: 1 + m.random.IntN(4)})
 		m.template.ByContent = true
 		m.latency = time.Duration(m.random.IntN(3)) * time.Second
 		m.refuses = func(text string) error {

@@ -151,15 +151,15 @@ func (q *Queue) handlePendingRefusal(ctx context.Context, e *entry, refusal *con
 // Suppose that a table lacks a column, or that the target is down. Every record is refused, and skipping each after
 // its retries would drain the topic into the dead letter queue, or lose it. So the target must first accept another
 // record. A refusal by content is about the one record, so it needs no later write if a dead letter queue keeps a
-// copy, or if an earlier record of its key has just been found bad. The user overrides this by setting the limit: with
-// zero only a likely outage needs a later write, and with any other value every refusal does.
+// copy, or if an earlier record of its key has just been found bad. A limit overrides this: with zero only a likely
+// outage needs a later write, and above zero every refusal does.
 func (q *Queue) needsLaterWrite(e *entry, refusal *connect.Refusal) bool {
 	switch {
 	case connect.IsRetry(refusal.Cause):
 		return true
 	case q.Limit.Count == 0:
 		return false
-	case q.Limit.IsSet:
+	case q.Limit.Count > 0:
 		return true
 	case refusal.ByContent && (q.HasDeadLetters || e.followsBad):
 		return false
@@ -249,7 +249,7 @@ func (q *Queue) WaitReason() (text string, cause error) {
 		text += "; it is retried until the task has caught up with its other topics"
 	}
 	if q.hasLongRun(e.record.Topic) {
-		text += fmt.Sprintf("; after more refusals in a row than %s, later records of its topic wait", q.Limit.Key)
+		text += fmt.Sprintf("; after more than %d refusals in a row, later records of its topic wait", q.longestShortRun())
 	}
 	return text, e.refusal.Cause
 }

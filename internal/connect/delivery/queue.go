@@ -39,16 +39,17 @@ type Host interface {
 type Limit struct {
 	// Key is the configuration key, for messages.
 	Key string
-	// Count is the length above which a run is long. Zero means that a refused record needs no later write to be bad,
-	// unless its refusal looks like an outage.
+	// Count is the longest run that the task accepts. A longer one stops it, and every refused record needs a later
+	// write to be bad. With zero, only a refusal that looks like an outage needs one. With NoLimit, the refusals and
+	// the probes decide.
 	Count int
-	// IsSet says that the user has set the key. With a Count above zero, a refusal by content then needs a later write
-	// even if there is a dead letter queue, and a long run gets no probes.
-	IsSet bool
 }
 
-// DefaultLimit applies unless a connector sets its key or has one of its own.
-var DefaultLimit = Limit{Key: "errors.max.consecutive.refusals", Count: 100}
+// NoLimit is the Count with which the length of a run does not by itself stop the task.
+const NoLimit = -1
+
+// DefaultLimit is that of a sink, unless its connector has a key of its own.
+var DefaultLimit = Limit{Key: "errors.max.consecutive.refusals", Count: NoLimit}
 
 // Config is the configuration of a Queue.
 type Config struct {
@@ -59,6 +60,8 @@ type Config struct {
 	// HasDeadLetters says that Host.DeadLetter keeps a copy of each skipped record.
 	HasDeadLetters bool
 	Limit          Limit
+	// probeAfter replaces defaultProbeAfter if it is not zero, so that a test's short runs are probed.
+	probeAfter int
 }
 
 // Queue delivers the records of one open sink.
@@ -73,7 +76,7 @@ type Config struct {
 //	                   batch.stoppedAt is written. If its retries run out first, the task fails.
 //	records pending    One record is refused, and bad records are skipped. Unless the refusal is certain, the
 //	                   record is added to pending, and Deliver goes on. Put retries it when it is due.
-//	long run           More pending records of a topic were refused in a row than the limit. New records of
+//	long run           More pending records of a topic were refused in a row than longestShortRun. New records of
 //	                   that topic become pending without an attempt. Each topic has its own run in runs.
 //	full               pending has reached its capacity, and no new record is tried or added.
 //

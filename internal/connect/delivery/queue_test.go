@@ -185,12 +185,12 @@ func manyKeys(n int) string {
 	return strings.Join(texts, " ")
 }
 
-func TestRunOfRefusalsFailsTheTaskAtALimitThatIsSet(t *testing.T) {
+func TestRunOfRefusalsFailsTheTaskAtTheLimit(t *testing.T) {
 	r := newRig(t, refuseAll)
-	r.reopen(Config{Tolerant: true, HasDeadLetters: true, Limit: Limit{Key: DefaultLimit.Key, Count: DefaultLimit.Count, IsSet: true}})
+	r.reopen(Config{Tolerant: true, HasDeadLetters: true, Limit: Limit{Key: DefaultLimit.Key, Count: 100}})
 	r.template.ByContent = true
 	records := r.records(manyKeys(300))
-	if err := r.run(2, records); err != nil || r.runLength("t") != DefaultLimit.Count+1 || !slices.Equal(r.TopicsToPause(), []string{"t"}) {
+	if err := r.run(2, records); err != nil || r.runLength("t") != 101 || !slices.Equal(r.TopicsToPause(), []string{"t"}) {
 		t.Fatalf("%d records were tried, and the error is %v", r.runLength("t"), err)
 	}
 	if err := r.run(1, nil); !connect.IsFatal(err) || !strings.Contains(err.Error(), DefaultLimit.Key+"=0") {
@@ -221,9 +221,10 @@ func TestRunLastsWhileOtherTopicsAdvance(t *testing.T) {
 }
 
 func TestRunOfLikelyOutagesIsWaitedOut(t *testing.T) {
-	for _, limit := range []int{0, 5} {
+	for _, config := range []Config{{Limit: Limit{Count: 0}}, {Limit: Limit{Count: 5}}, {Limit: DefaultLimit, probeAfter: 5}} {
 		r := newRig(t, func(string) error { return connect.Retry(errRefused) })
-		r.reopen(Config{Tolerant: true, Limit: Limit{Count: limit}})
+		config.Tolerant = true
+		r.reopen(config)
 		r.deliver(30, manyKeys(300))
 		r.wantOffset(0)
 		r.refuses = refuseBad
@@ -232,7 +233,7 @@ func TestRunOfLikelyOutagesIsWaitedOut(t *testing.T) {
 	}
 }
 
-func TestWithoutALimitNoLaterWriteIsNeeded(t *testing.T) {
+func TestWithALimitOfZeroNoLaterWriteIsNeeded(t *testing.T) {
 	r := newRig(t, refuseAll)
 	r.reopen(Config{Tolerant: true})
 	r.deliver(3, manyKeys(300))

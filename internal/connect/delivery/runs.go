@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -15,6 +16,8 @@ const (
 	// have had one. Suppose that a table lacks the partition for a new day. Around midnight some rows are written
 	// between the refused ones, and then none. Those refused ones must wait like the rest.
 	runLengthThatStopsSkips = 3
+	// defaultProbeAfter is the length above which a run is long, unless the limit is above zero.
+	defaultProbeAfter = 100
 	// probesAtOnce is how many later records a long run tries in one round.
 	probesAtOnce = 16
 	// The gap between two rounds doubles from firstProbeGap, because the next poll may bring records that end the run.
@@ -24,7 +27,7 @@ const (
 )
 
 // run describes the pending records of a topic that were refused since its last write. It is long if there are
-// more of them than the limit.
+// more of them than longestShortRun.
 type run struct {
 	// length counts distinct records. A further refusal of a record adds nothing, and neither does a refused probe.
 	length int
@@ -50,14 +53,15 @@ func (q *Queue) runLength(topic string) int {
 	return 0
 }
 
-// hasLongRun reports whether a topic's run has more records than the limit.
-func (q *Queue) hasLongRun(topic string) bool {
-	// With a limit of zero, only refusals that look like an outage join a run, and the default limit applies to them.
-	if q.Limit.Count == 0 {
-		return q.runLength(topic) > DefaultLimit.Count
+// longestShortRun returns the length above which a run is long.
+func (q *Queue) longestShortRun() int {
+	if q.Limit.Count > 0 {
+		return q.Limit.Count
 	}
-	return q.runLength(topic) > q.Limit.Count
+	return cmp.Or(q.probeAfter, defaultProbeAfter)
 }
+
+func (q *Queue) hasLongRun(topic string) bool { return q.runLength(topic) > q.longestShortRun() }
 
 // longRuns returns the topics, sorted, whose runs are long.
 func (q *Queue) longRuns() (topics []string) {
@@ -182,8 +186,8 @@ func (q *Queue) originsOf(topics []string) (origins []string) {
 	return origins
 }
 
-// mayProbe is false if the user has chosen after how many refusals in a row the task stops.
-func (q *Queue) mayProbe() bool { return !q.Limit.IsSet || q.Limit.Count == 0 }
+// mayProbe is false if the limit says after how many refusals in a row the task stops.
+func (q *Queue) mayProbe() bool { return q.Limit.Count <= 0 }
 
 // firstOfRun returns the oldest record of a topic's run, which must exist.
 func (q *Queue) firstOfRun(topic string) *entry {

@@ -119,8 +119,8 @@ var deliveryFaults = []fault{
 		name:      "run_has_no_limit",
 		invariant: deliveryDir + " 7",
 		file:      deliveryDir + "/runs.go",
-		is:        "return q.runLength(topic) > q.Limit.Count",
-		becomes:   "return q.runLength(topic) > q.Limit.Count && !PLANTED",
+		is:        "return q.runLength(topic) > q.longestShortRun()",
+		becomes:   "return q.runLength(topic) > q.longestShortRun() && !PLANTED",
 		test:      "TestRunOfRefusalsFails.*",
 	},
 	{
@@ -207,8 +207,8 @@ var deliveryFaults = []fault{
 		name:      "run_fails_without_a_probe",
 		invariant: deliveryDir + " 7",
 		file:      deliveryDir + "/runs.go",
-		is:        "return !q.Limit.IsSet || q.Limit.Count == 0 }",
-		becomes:   "return !PLANTED && (!q.Limit.IsSet || q.Limit.Count == 0) }",
+		is:        "return q.Limit.Count <= 0 }",
+		becomes:   "return !PLANTED && q.Limit.Count <= 0 }",
 		test:      "TestLongRunIsSkippedAfterOnePeriod",
 	},
 	{

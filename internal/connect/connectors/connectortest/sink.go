@@ -69,7 +69,6 @@ func (s *Sink) Open(ctx context.Context, connector connect.SinkConnector) (conne
 	}
 	if limiter, ok := connector.(connect.RefusalLimiter); ok {
 		config.Limit.Key, config.Limit.Count = limiter.RefusalLimit()
-		config.Limit.IsSet = config.Limit.Count != delivery.DefaultLimit.Count
 	}
 	s.queue = delivery.New(config)
 	return connector.OpenSink(ctx, sinkTask{Sink: s})

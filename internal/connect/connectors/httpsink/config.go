@@ -50,8 +50,8 @@ func (c *connector) Define(k *connect.Keys) {
 		"What to do with a tombstone: skip it, skip and log it, send a DELETE request, or treat it as a bad record.").OneOf("ignore", "log", "delete", "fail")
 	k.String(&c.onError, "behavior.on.error", "fail",
 		"What to do with a bad record: apply errors.tolerance, skip and log it, or skip it. No record is skipped for an outage or a fault of the login.").OneOf("fail", "log", "ignore")
-	k.Int(&c.maxBadRecords, maxBadRecordsKey, 100,
-		"Takes the place of errors.max.consecutive.refusals. If it is set, the task fails after more refused records in a row, or waits if the status is 5xx. With 0 it skips any number of 4xx refusals.").Min(0)
+	k.Int(&c.maxBadRecords, maxBadRecordsKey, -1,
+		"Takes the place of errors.max.consecutive.refusals. After more refused records in a row the task fails, or waits if the status is 5xx. With -1 there is no such limit. With 0 it skips any number of 4xx refusals.").Min(-1)
 	k.NoEffect("deletes are always sent in order", "deletes.send.in.order")
 
 	k.Group("Bodies and batches")

@@ -123,7 +123,7 @@ func (s *Settings) defineSink(k *connect.Keys) {
 	k.Int(&e.DeadLetterReplicas, "errors.deadletterqueue.topic.replication.factor", 3, "The replication factor with which it is created.").Type("SHORT").Min(-1).Max(1<<15 - 1)
 	k.Bool(&e.DeadLetterContext, "errors.deadletterqueue.context.headers.enable", false, "Whether dead letters get __connect.errors.* headers that describe the failure.")
 	k.Int(&e.MaxRefusals, delivery.DefaultLimit.Key, delivery.DefaultLimit.Count,
-		"How many records of a topic the target may refuse in a row before the task suspects it. If the key is set, the task then waits or fails, even with a dead letter queue. If not, it first tries later records. With 0, each is skipped after its retries.").Min(0).Max(5000)
+		"How many records of a topic the target may refuse in a row before the task waits or fails, even with a dead letter queue. With -1 there is no such limit, and the task tries later records. With 0, each is skipped after its retries.").Min(delivery.NoLimit).Max(5000)
 	k.String(&e.Rounding, "errors.rounding", "warn", "Whether a value with more digits than its column is rounded and counted (warn), or makes its record bad (reject).").OneOf("warn", "reject")
 	k.Group("Common")
 	k.List(&s.Topics, "topics", "", "The topics to read.").Importance("HIGH")
@@ -157,7 +157,7 @@ func (s *Settings) defineSink(k *connect.Keys) {
 }
 
 func (s *Settings) defineSource(k *connect.Keys) {
-	k.Int(&s.Errors.MaxRefusals, delivery.DefaultLimit.Key, delivery.DefaultLimit.Count,
+	k.Int(&s.Errors.MaxRefusals, delivery.DefaultLimit.Key, 100,
 		"For a plugin that can keep skipped records in its system, the number in a row of one queue that fails the task. With 0, each is given up at once.").Min(0).Max(5000).Importance("LOW")
 	s.defineTopicGroups(k)
 	k.Group("Exactly Once Support")

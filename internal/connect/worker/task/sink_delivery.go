@@ -21,7 +21,6 @@ func (a *attempt) refusalLimit() delivery.Limit {
 	if limiter, ok := a.Instance.(connect.RefusalLimiter); ok {
 		limit.Key, limit.Count = limiter.RefusalLimit()
 	}
-	_, limit.IsSet = a.owner.spec.Config[limit.Key]
 	return limit
 }
 

@@ -63,20 +63,38 @@ func TestRefusedRecordWaitsForALaterWrite(t *testing.T) {
 	}
 }
 
-func TestLastRecordThatIsRefusedByContentBecomesADeadLetter(t *testing.T) {
-	w := newWorld(t, false)
+// refuseByContent starts a sink with a dead letter queue whose target refuses each of count records.
+func (w *world) refuseByContent(count int, settings ...string) (config map[string]string) {
 	target := &connect.Target{Write: func(context.Context, []connect.Record) error {
 		return &connect.Refusal{Cause: errors.New("no parent"), ByContent: true, Retries: 2, Backoff: func(int) time.Duration { return time.Millisecond }}
 	}}
 	w.put = func(ctx context.Context, task connect.SinkTask, records []connect.Record) error {
 		return task.Deliver(ctx, target, records)
 	}
-	config := sinkConfig("errors.tolerance=all", "errors.deadletterqueue.topic.name=dead", "errors.deadletterqueue.topic.replication.factor=1")
-	w.produce("data", 0, "orphan")
+	config = sinkConfig(append(settings, "errors.tolerance=all", "errors.deadletterqueue.topic.name=dead", "errors.deadletterqueue.topic.replication.factor=1")...)
+	w.produce("data", 0, slices.Repeat([]string{"orphan"}, count)...)
 	w.start(config)
-	w.awaitOffset(config, "1")
-	if letters := w.read("dead"); len(letters) != 1 {
-		t.Errorf("the offset is committed with %d dead letters", len(letters))
+	return config
+}
+
+func TestLastRecordThatIsRefusedByContentBecomesADeadLetter(t *testing.T) {
+	for name, settings := range map[string][]string{"Default": nil, "TypedDefault": {"errors.max.consecutive.refusals=-1"}} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, false)
+			w.awaitOffset(w.refuseByContent(1, settings...), "1")
+			if letters := w.read("dead"); len(letters) != 1 {
+				t.Errorf("the offset is committed with %d dead letters", len(letters))
+			}
+		})
+	}
+}
+
+func TestLimitOfRefusalsStopsATaskWithADeadLetterQueue(t *testing.T) {
+	w := newWorld(t, false)
+	w.refuseByContent(101, "errors.max.consecutive.refusals=100")
+	w.awaitStatus(Failed, "101 records in a row were refused")
+	if letters := w.read("dead"); len(letters) > 0 {
+		t.Errorf("there are %d dead letters", len(letters))
 	}
 }
 
