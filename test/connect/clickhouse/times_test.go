@@ -13,13 +13,12 @@ func TestTimes(t *testing.T) {
 	t.Parallel()
 	engine := startEngineIn(t, "Europe/Berlin")
 	t.Run("EachFormat", func(t *testing.T) { timesInEachFormat(t, engine.in(t)) })
-	t.Run("LocalTimeInAStruct", func(t *testing.T) { localTimeInAStruct(t, engine.in(t)) })
 	t.Run("NumbersAndTextsInJSON", func(t *testing.T) { timesInJSON(t, engine.in(t)) })
 	t.Run("Integers", func(t *testing.T) { unitOfIntegers(t, engine.in(t)) })
 }
 
 func timesInEachFormat(t *testing.T, s server) {
-	const text, long, serverZone = `"type":"string"`, `"type":"int64"`, "localTimeZone=server"
+	const text, long = `"type":"string"`, `"type":"int64"`
 	cases := [][4]string{ // column, schema, value, stored
 		{"DateTime64(3)", text, `"2026-06-01T12:00:00.123Z"`, "2026-06-01 14:00:00.123"},
 		{"DateTime64(3)", text, `"2026-06-01T12:00:00.123999"`, "2026-06-01 12:00:00.123"},
@@ -58,10 +57,10 @@ func timesInEachFormat(t *testing.T, s server) {
 	row := "{" + strings.Join(members, ", ") + "}"
 	withSchema := typed(t, strings.Join(fields, ","), row)
 	values := []connect.Value{withSchema, plain(t, row)[0], connect.StringValue(row), connect.StringValue(row + "\n" + row)}
-	check(t, s.open("times", serverZone).write(values...))
+	check(t, s.open("times").write(values...))
 	check(t, s.open("times", "bypassRowBinary=true").write(withSchema))
-	check(t, s.open("times", serverZone, "clickhouseSettings=date_time_input_format=basic").write(values...))
-	check(t, s.open("times", serverZone, "clickhouseSettings=input_format_read_datetime_number_as_raw_value=1").write(values...))
+	check(t, s.open("times", "clickhouseSettings=date_time_input_format=basic").write(values...))
+	check(t, s.open("times", "clickhouseSettings=input_format_read_datetime_number_as_raw_value=1").write(values...))
 	s.expect("SELECT *, count() FROM times GROUP BY ALL", strings.Join(stored, "|")+"|16")
 
 	s.sql("CREATE TABLE logical (s DateTime('UTC'), us DateTime64(6, 'UTC')) ENGINE = Memory")
@@ -70,14 +69,6 @@ func timesInEachFormat(t *testing.T, s server) {
 	check(t, s.open("logical").write(logical))
 	check(t, s.open("logical", "bypassRowBinary=true").write(logical))
 	s.expect("SELECT *, count() FROM logical GROUP BY ALL", "2023-11-14 22:13:20|1970-01-02 00:00:00.001000|2")
-}
-
-// localTimeInAStruct expects what release 0.4 stored, so that an upgrade shifts no time.
-func localTimeInAStruct(t *testing.T, s server) {
-	s.sql("CREATE TABLE locals (a DateTime, b DateTime('Asia/Tokyo')) ENGINE = Memory")
-	row := typed(t, `{"field":"a","type":"string"},{"field":"b","type":"string"}`, `{"a":"2026-06-01 12:00:00","b":"2026-06-01 12:00:00"}`)
-	check(t, s.open("locals").write(row))
-	s.expect("SELECT * FROM locals", "2026-06-01 14:00:00|2026-06-01 12:00:00")
 }
 
 func timesInJSON(t *testing.T, s server) {

@@ -34,7 +34,6 @@ type connector struct {
 	bypassRowBinary bool
 	bypassCleanup   bool
 	timePatterns    map[string]string // by column
-	localTimeZone   string
 	debezium        bool
 	placeholder     string
 
@@ -76,8 +75,7 @@ func (c *connector) defineRecords(k *connect.Keys) {
 	k.Bool(&c.bypassCleanup, "bypassFieldCleanup", false, "Whether JSON is sent with the fields that have no column.")
 	c.definePairs(k, &c.timePatterns, "dateTimeFormats", ";", "Pairs of the form column=pattern, separated by semicolons, for times in the text fields of records with a schema. "+
 		"A pattern is one of Java's DateTimeFormatter, in UTC unless it has a zone. Other columns take ISO 8601.")
-	k.String(&c.localTimeZone, "localTimeZone", "UTC", "The zone of an ISO 8601 time without an offset in a record with a schema, if its column names no zone. JSON always has the server's.").
-		OneOf("UTC", "server")
+	k.Refuse("localTimeZone", "a time without an offset is in its column's zone, or else the server's; for UTC, name that zone in the column's type or give the column a pattern in dateTimeFormats", "server")
 	k.Bool(&c.debezium, "debeziumCDCEnabled", false, "Whether a Debezium event becomes its row, with the columns _version and is_deleted.")
 	k.String(&c.placeholder, "unavailable.value.placeholder", "__debezium_unavailable_value",
 		"An update that contains this placeholder is bad if it would replace the real value in a merging table. Any other row with it is stored and counted. Empty turns both off.")

@@ -81,7 +81,6 @@ func (w *rowWriter) append(dst []byte, t *table, f format, r *connect.Record) (_
 	w.record = r
 	w.table = t
 	w.encoder.Zone = t.server.zone
-	w.encoder.LocalTimeIsUTC = f == binaryRows && w.localTimeZone == "UTC"
 	w.reset()
 	start := len(dst)
 	switch v := r.Value; {
@@ -312,10 +311,6 @@ func (w *rowWriter) report() error {
 		if !w.task.Round(w.record, c.rounding) {
 			return fmt.Errorf("the value has more digits than the column %q of %v, and errors.rounding is reject", c.name, w.table.name)
 		}
-	}
-	if w.encoder.Shifted {
-		w.encoder.Shifted = false
-		w.task.WarnOnce("a time without an offset is read as UTC, and the server has another time zone; if it is a time in the server's zone, set localTimeZone=server")
 	}
 	w.reportPlaceholders()
 	w.reportOverwritten()

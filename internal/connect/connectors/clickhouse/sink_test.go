@@ -190,6 +190,19 @@ func TestStructsAreRowBinaryWithDefaults(t *testing.T) {
 	}
 }
 
+func TestTimeWithoutAnOffsetInAStructIsInTheServersZone(t *testing.T) {
+	times := new(table)
+	times.server.zone = time.FixedZone("", 3600)
+	if err := times.setColumns([]columnRow{{Name: "at", Type: "DateTime"}}, nil); err != nil {
+		t.Fatal(err)
+	}
+	r := record(0, 0, `{"at":"1970-01-01 01:00:07"}`)
+	w := &rowWriter{connector: new(connector)}
+	if got, err := w.append(nil, times, binaryRows, &r); string(got) != "\x00"+"\x07\x00\x00\x00" {
+		t.Errorf("got %q and %v, want the seventh second", got, err)
+	}
+}
+
 func TestNullableColumnWithADefaultGetsTheNull(t *testing.T) {
 	discounts := new(table)
 	if err := discounts.setColumns([]columnRow{{Name: "a", Type: "Nullable(Int8)", DefaultKind: "DEFAULT"}, {Name: "b", Type: "Int8", DefaultKind: "DEFAULT"},
@@ -215,7 +228,7 @@ func TestKeys(t *testing.T) {
 		c := new(connector)
 		return c, connect.Configure(c, properties).Err()
 	}
-	for setting, want := range map[string]bool{"port=8443": true, "port=8123": false, "ssl=false": false} {
+	for setting, want := range map[string]bool{"port=8443": true, "port=8123": false, "ssl=false": false, "localTimeZone=server": true} {
 		if c, err := configure(setting); err != nil || c.ssl != want {
 			t.Errorf("%s: ssl is %v; %v", setting, c.ssl, err)
 		}
@@ -224,7 +237,7 @@ func TestKeys(t *testing.T) {
 	if got := fmt.Sprint(c.ssl, c.properties["sslmode"], c.tableOf("a.b"), c.tableOf("x.y.z"), err); got != "trueNONE`a`.`t` `default`.`u` <nil>" {
 		t.Errorf("got %s", got)
 	}
-	for _, setting := range []string{"hostname=https://h", "hostname=h:8123", "proxyType=HTTP"} {
+	for _, setting := range []string{"hostname=https://h", "hostname=h:8123", "proxyType=HTTP", "localTimeZone=UTC"} {
 		key, _, _ := strings.Cut(setting, "=")
 		if _, err := configure(setting); err == nil || !strings.Contains(err.Error(), key) {
 			t.Errorf("%s: got %v", setting, err)

@@ -35,10 +35,6 @@ type Encoder struct {
 	TimeFormat *javadate.Formatter
 	// Zone is the server's time zone, which a column has unless it names another. Nil means UTC.
 	Zone *time.Location
-	// LocalTimeIsUTC reads a text without an offset in UTC instead of in Zone, if its column names no zone.
-	LocalTimeIsUTC bool
-	// Shifted is set when that gives another instant than Zone would. The caller resets it.
-	Shifted bool
 	// Rounded is set when a value loses digits, and Ignored when a tuple has no element for a field. The caller resets them.
 	Rounded, Ignored bool
 

@@ -120,12 +120,6 @@ func (e *Encoder) parseTicks(t *Type, text string) (int64, error) {
 		parsed, ok = e.TimeFormat.Parse(text)
 	case t.isDate():
 		parsed, ok = parseISO(text, time.UTC)
-	case e.LocalTimeIsUTC && t.zone == nil:
-		parsed, ok = parseISO(text, time.UTC)
-		if ok && e.Zone != nil && !hasOffset(text) {
-			_, offset := parsed.In(e.Zone).Zone()
-			e.Shifted = e.Shifted || offset != 0
-		}
 	default:
 		parsed, ok = parseISO(text, cmp.Or(t.zone, e.Zone, time.UTC))
 	}
