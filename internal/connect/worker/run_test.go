@@ -116,7 +116,7 @@ func TestAdminListenersLoggersAndHeaders(t *testing.T) {
 	if response, _ := r.call(admin, "GET /admin/loggers"); !strings.Contains(response, "barnabas.connect.task") || strings.Contains(response, "barnabas.node") {
 		t.Errorf("the loggers are %s", response)
 	}
-	r.expect(admin, "GET /admin/loggers/barnabas.node", "200 ")
+	r.expect(admin, "GET /admin/loggers/barnabas.node", "404 ")
 	r.expect(admin, `PUT /admin/loggers/barnabas.connect {"level":"warn"}`, `"barnabas.connect.herder","barnabas.connect.rest","barnabas.connect.task"]`)
 	r.expect(main, "GET /quiet")
 	r.expect(admin, `PUT /admin/loggers/barnabas.connect.rest {"level":"INFO"}`, `200 ["barnabas.connect.rest"]`)

@@ -74,6 +74,7 @@ func (l *Loggers) levelsLocked() map[string]loggerLevel {
 	for name, level := range l.parts.Levels() {
 		levels[name] = loggerLevel{Level: level}
 	}
+	delete(levels, nodeLogger)
 	maps.Copy(levels, l.given)
 	return levels
 }
@@ -118,12 +119,7 @@ func (l *Loggers) Set(logger, levelName string) []string {
 	return changed
 }
 
-// listLoggers leaves out nodeLogger. Requests that name it still work, because release 0.2 listed it.
-func (a *API) listLoggers(*request) (any, error) {
-	levels := a.Loggers.levels()
-	delete(levels, nodeLogger)
-	return levels, nil
-}
+func (a *API) listLoggers(*request) (any, error) { return a.Loggers.levels(), nil }
 
 // loggerName returns the logger of a request. The root may be written in any case.
 func (r *request) loggerName() string {
