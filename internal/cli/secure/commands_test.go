@@ -261,7 +261,3 @@ func TestAddedNodeBindsAsNarrowlyAsTheFirst(t *testing.T) {
 		}
 	}
 }
-
-func TestRenewalNamesTheReleaseThatNeedsARestart(t *testing.T) {
-	expect(t, newCluster(t, ""), "renew", 0, "Restart a node of release 0.2")
-}

@@ -24,8 +24,7 @@ const (
 	stepIssue  = "issue"
 	stepRetire = "retire"
 
-	loadedNotice = "A running node loads it within seconds, and logs whether it has. Clients read their files when they start.\n" +
-		"Restart a node of release 0.2, whose admin listener does not load new files.\n"
+	loadedNotice = "A running node loads it within seconds, and logs whether it has. Clients read their files when they start.\n"
 )
 
 func renew(s *session) error {
