@@ -315,7 +315,7 @@ func TestMoneyCanBePolledAsADouble(t *testing.T) {
 	}, "postgresql")
 }
 
-// A schema registry would reject another type for a connector that an earlier release has run.
+// A double cannot hold every amount exactly.
 func TestMoneyIsPolledAsOptionalTextByDefault(t *testing.T) {
 	onEach(t, func(d db) {
 		d.sql("CREATE TABLE t (price money NOT NULL); INSERT INTO t VALUES (12.25)")

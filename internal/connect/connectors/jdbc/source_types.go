@@ -76,7 +76,7 @@ func (d *rowDecoder) keep(grown []byte) []byte {
 	return added
 }
 
-// isMoneyAsDouble applies money.mapping. Its default is text, because earlier releases have registered that schema.
+// isMoneyAsDouble applies money.mapping. Its default is text, because a double cannot hold every amount exactly.
 func (c *sourceConnector) isMoneyAsDouble(column dialect.Column) bool {
 	return column.Variant == dialect.VariantMoney && c.moneyMapping == "double"
 }
