@@ -61,7 +61,7 @@ func TestAdminSeesChangesOfOtherClientsAtOnce(t *testing.T) {
 	_, err1 := admin.ListTopics(ctx)
 	_, err2 := admin.DescribeTopics(ctx, "a", "b")
 	_, err3 := admin.ListOffsets(ctx, client.LatestOffset, a0)
-	wantAdminError(t, errors.Join(err1, err2, err3, other.DeleteTopics(ctx, "b"), other.CreatePartitions(ctx, "a", 2)), nil)
+	wantAdminError(t, errors.Join(err1, err2, err3, other.DeleteTopics(ctx, "b"), other.CreatePartitions(ctx, client.NewPartitions{Topic: "a", Total: 2})), nil)
 	a1 := client.TopicPartition{Topic: "a", Partition: 1}
 	awaitPartition(t, other, a1, 1, 1)
 
@@ -80,13 +80,17 @@ func TestValidateOnlyChangesNothing(t *testing.T) {
 	node := testnode.Start(t, kafkatest.Topic("a", 1))
 	admin, ctx := newAdmin(t, node), testwait.Context(t)
 	check := admin.ValidateOnly()
-	segment := func(ms string) map[client.ConfigResource][]client.ConfigChange {
-		return map[client.ConfigResource][]client.ConfigChange{client.TopicConfigs("a"): {client.Set("segment.ms", ms)}}
+	segment := func(ms string) client.ConfigChanges {
+		return client.ConfigChanges{client.TopicConfigs("a"): {client.Set("segment.ms", ms)}}
 	}
 	state := func() string {
 		names, err1 := admin.ListTopics(ctx)
 		topics, err2 := admin.DescribeTopics(ctx, "a")
-		configs, err3 := admin.DescribeConfigs(ctx, client.TopicConfigs("a"))
+		described, err3 := admin.DescribeConfigs(ctx, client.TopicConfigs("a"))
+		configs := map[string]string{}
+		for _, e := range described[client.TopicConfigs("a")] {
+			configs[e.Name] = e.Value
+		}
 		features, err4 := admin.DescribeFeatures(ctx)
 		wantAdminError(t, errors.Join(err1, err2, err3, err4), nil)
 		return fmt.Sprint(names, topics, configs, features)
@@ -94,10 +98,10 @@ func TestValidateOnlyChangesNothing(t *testing.T) {
 	before := state()
 	wantAdminError(t, check.CreateTopics(ctx, client.NewTopic{Name: "new"}), nil)
 	wantAdminError(t, check.CreateTopics(ctx, client.NewTopic{Name: "a"}), client.ErrTopicExists)
-	wantAdminError(t, check.IncreasePartitions(ctx, client.NewPartitions{Topic: "a", Total: 3}), nil)
-	wantAdminError(t, check.IncreasePartitions(ctx, client.NewPartitions{Topic: "a", Total: 1}), kerr.InvalidPartitions)
-	wantAdminError(t, check.AlterConfigsOf(ctx, segment("7000")), nil)
-	wantAdminError(t, check.AlterConfigsOf(ctx, segment("x")), kerr.InvalidConfig)
+	wantAdminError(t, check.CreatePartitions(ctx, client.NewPartitions{Topic: "a", Total: 3}), nil)
+	wantAdminError(t, check.CreatePartitions(ctx, client.NewPartitions{Topic: "a", Total: 1}), kerr.InvalidPartitions)
+	wantAdminError(t, check.AlterConfigs(ctx, segment("7000")), nil)
+	wantAdminError(t, check.AlterConfigs(ctx, segment("x")), kerr.InvalidConfig)
 	wantAdminError(t, check.UpdateFeatures(ctx, client.SafeDowngrade, map[string]int16{"group.version": 0}), nil)
 	wantAdminError(t, check.UpdateFeatures(ctx, client.Upgrade, map[string]int16{"group.version": 99}), kerr.InvalidUpdateVersion)
 	if after := state(); after != before {
@@ -112,17 +116,17 @@ func TestConfigsInBulkSucceedOrFailAlone(t *testing.T) {
 	b := client.TopicConfigs("b")
 	gone := client.TopicConfigs("gone")
 	broker := client.BrokerConfigs("1")
-	err := admin.AlterConfigsOf(ctx, map[client.ConfigResource][]client.ConfigChange{
+	err := admin.AlterConfigs(ctx, client.ConfigChanges{
 		a: {client.Set("segment.ms", "7000")}, b: {client.Set("segment.ms", "x")}, broker: {client.Set("log.roll.ms", "9000")}})
 	if failed, _ := errors.AsType[*client.ResourceError](err); !errors.Is(err, kerr.InvalidConfig) || failed.Resource != b.String() {
 		t.Fatal(err)
 	}
-	described, err := admin.DescribeConfigsOf(ctx, a, b, gone, broker, client.BrokerConfigs("one"))
+	described, err := admin.DescribeConfigs(ctx, a, b, gone, broker, client.BrokerConfigs("one"))
 	if !errors.Is(err, client.ErrUnknownTopic) || !errors.Is(err, kerr.InvalidRequest) || len(described) != 3 {
 		t.Fatalf("%d resources, %v", len(described), err)
 	}
 	for resource, want := range map[client.ConfigResource]string{a: "7000 segment.ms", b: "9000 log.roll.ms"} {
-		c := described[resource][slices.IndexFunc(described[resource], func(c client.ConfigDescription) bool { return c.Name == "segment.ms" })]
+		c := described[resource][slices.IndexFunc(described[resource], func(c client.ConfigEntry) bool { return c.Name == "segment.ms" })]
 		if got := c.Value + " " + c.Synonyms[0].Name; got != want {
 			t.Errorf("%s: %s, want %s", resource, got, want)
 		}
@@ -157,7 +161,7 @@ func TestAdminWhileABrokerIsDown(t *testing.T) {
 	b0 := client.TopicPartition{Topic: "b"}
 	gone := client.TopicPartition{Topic: "gone"}
 	wantAdminError(t, admin.CreateTopics(ctx, client.NewTopic{Name: "a", Assignments: [][]int32{{1}}}, client.NewTopic{Name: "b", Assignments: [][]int32{{3, 1}}}), nil)
-	wantAdminError(t, admin.IncreasePartitions(ctx, client.NewPartitions{Topic: "a", Total: 2, Assignments: [][]int32{{3}}}), nil)
+	wantAdminError(t, admin.CreatePartitions(ctx, client.NewPartitions{Topic: "a", Total: 2, Assignments: [][]int32{{3}}}), nil)
 	awaitPartition(t, admin, a1, 3, 3)
 	wantAdminError(t, cluster.Node(3).Stop(), nil)
 	awaitPartition(t, admin, a1, -1, 3)
@@ -246,12 +250,13 @@ func TestAdminOnControllersFollowsTheActiveOne(t *testing.T) {
 	}
 	_, err = admin.ListTopics(ctx)
 	wantAdminError(t, err, kerr.UnsupportedEndpointType)
-	wantAdminError(t, admin.AlterConfigs(ctx, client.TopicConfigs("a"), client.Set("segment.ms", "7000")), nil)
+	wantAdminError(t, admin.AlterConfigs(ctx, client.ConfigChanges{client.TopicConfigs("a"): {client.Set("segment.ms", "7000")}}), nil)
 	wantAdminError(t, cluster.Node(cluster.Controller()).Stop(), nil)
-	wantAdminError(t, admin.AlterConfigs(ctx, client.TopicConfigs("a"), client.Set("segment.ms", "8000")), nil)
-	entries, err := admin.DescribeConfigs(ctx, client.TopicConfigs("a"))
-	if !slices.ContainsFunc(entries, func(e client.ConfigEntry) bool { return e.Name == "segment.ms" && e.Value == "8000" }) {
-		t.Errorf("%v, %v", entries, err)
+	wantAdminError(t, admin.AlterConfigs(ctx, client.ConfigChanges{client.TopicConfigs("a"): {client.Set("segment.ms", "8000")}}), nil)
+	resource := client.TopicConfigs("a")
+	configs, err := admin.DescribeConfigs(ctx, resource)
+	if !slices.ContainsFunc(configs[resource], func(e client.ConfigEntry) bool { return e.Name == "segment.ms" && e.Value == "8000" }) {
+		t.Errorf("%v, %v", configs[resource], err)
 	}
 	wantAdminError(t, admin.Close(), nil)
 	_, err = admin.ListPartitionReassignments(ctx)

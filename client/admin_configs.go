@@ -60,18 +60,13 @@ func (r ConfigResource) node() string {
 // ConfigEntry is the effective value of a configuration key.
 type ConfigEntry struct {
 	Name      string
-	Value     string // "" if the value is sensitive or null
+	Value     string // "" if Null
+	Null      bool   // the broker sent no value, as for a sensitive key
 	Default   bool   // the key is set nowhere
 	ReadOnly  bool
 	Sensitive bool
-	Source    string // such as DYNAMIC_TOPIC_CONFIG
-}
-
-// ConfigDescription is a ConfigEntry with the values that it overrides.
-type ConfigDescription struct {
-	ConfigEntry
-	Null     bool            // the broker sent no value, as for a sensitive key
-	Synonyms []ConfigSynonym // in order of precedence
+	Source    string          // such as DYNAMIC_TOPIC_CONFIG
+	Synonyms  []ConfigSynonym // in order of precedence
 }
 
 // ConfigSynonym is one of the places where a key has a value (ConfigEntry.ConfigSynonym).
@@ -81,22 +76,11 @@ type ConfigSynonym struct {
 	Source string
 }
 
-// DescribeConfigs returns the configuration of one resource, sorted by key (describeConfigs).
-func (a *Admin) DescribeConfigs(ctx context.Context, of ConfigResource) (entries []ConfigEntry, err error) {
-	described, err := a.DescribeConfigsOf(ctx, of)
-	for _, d := range described[of] {
-		entries = append(entries, d.ConfigEntry)
-	}
-	slices.SortFunc(entries, func(a, b ConfigEntry) int { return cmp.Compare(a.Name, b.Name) })
-	return entries, err
-}
-
-// DescribeConfigsOf returns the configurations of many resources, with synonyms and in the
-// broker's order (describeConfigs). It sends one request for each named broker and one for
-// all other resources.
-func (a *Admin) DescribeConfigsOf(ctx context.Context, resources ...ConfigResource) (described map[ConfigResource][]ConfigDescription, err error) {
+// DescribeConfigs returns the configurations of resources, each in the broker's order
+// (describeConfigs). It sends one request for each named broker and one for all other resources.
+func (a *Admin) DescribeConfigs(ctx context.Context, resources ...ConfigResource) (described map[ConfigResource][]ConfigEntry, err error) {
 	err = a.callAnyEndpoint(ctx, "describeConfigs", func(ctx context.Context) error {
-		described, err = askConfigNodes(resources, ConfigResource.node, func(node string, batch []ConfigResource) (outcomes[ConfigResource, []ConfigDescription], error) {
+		described, err = askConfigNodes(resources, ConfigResource.node, func(node string, batch []ConfigResource) (outcomes[ConfigResource, []ConfigEntry], error) {
 			return a.describeConfigsAt(ctx, node, batch)
 		})
 		return err
@@ -104,7 +88,7 @@ func (a *Admin) DescribeConfigsOf(ctx context.Context, resources ...ConfigResour
 	return described, err
 }
 
-func (a *Admin) describeConfigsAt(ctx context.Context, node string, batch []ConfigResource) (outcomes[ConfigResource, []ConfigDescription], error) {
+func (a *Admin) describeConfigsAt(ctx context.Context, node string, batch []ConfigResource) (outcomes[ConfigResource, []ConfigEntry], error) {
 	request := kmsg.NewPtrDescribeConfigsRequest()
 	request.IncludeSynonyms = true
 	for _, of := range batch {
@@ -124,27 +108,27 @@ func (a *Admin) describeConfigsAt(ctx context.Context, node string, batch []Conf
 	if err != nil {
 		return nil, err
 	}
-	results := outcomes[ConfigResource, []ConfigDescription]{}
+	results := outcomes[ConfigResource, []ConfigEntry]{}
 	for _, r := range response.Resources {
-		configs := make([]ConfigDescription, len(r.Configs))
+		configs := make([]ConfigEntry, len(r.Configs))
 		for i, c := range r.Configs {
-			configs[i] = configDescription(c)
+			configs[i] = configEntry(c)
 		}
 		results.set(ConfigResource{kind: r.ResourceType, name: r.ResourceName}, configs, adminconn.ResponseError(r.ErrorCode, r.ErrorMessage))
 	}
 	return results, nil
 }
 
-func configDescription(c kmsg.DescribeConfigsResponseResourceConfig) ConfigDescription {
-	d := ConfigDescription{Null: c.Value == nil,
-		ConfigEntry: ConfigEntry{
-			Name:      c.Name,
-			Value:     ptr.Value(c.Value),
-			Default:   c.Source == kmsg.ConfigSourceDefaultConfig,
-			ReadOnly:  c.ReadOnly,
-			Sensitive: c.IsSensitive,
-			Source:    c.Source.String(),
-		}}
+func configEntry(c kmsg.DescribeConfigsResponseResourceConfig) ConfigEntry {
+	d := ConfigEntry{
+		Name:      c.Name,
+		Value:     ptr.Value(c.Value),
+		Null:      c.Value == nil,
+		Default:   c.Source == kmsg.ConfigSourceDefaultConfig,
+		ReadOnly:  c.ReadOnly,
+		Sensitive: c.IsSensitive,
+		Source:    c.Source.String(),
+	}
 	for _, s := range c.ConfigSynonyms {
 		d.Synonyms = append(d.Synonyms, ConfigSynonym{Name: s.Name, Value: s.Value, Source: s.Source.String()})
 	}
@@ -220,23 +204,21 @@ func Subtract(name, value string) ConfigChange {
 	return ConfigChange{kmsg.IncrementalAlterConfigOpSubtract, name, &value}
 }
 
-// AlterConfigs applies changes to one resource, all or none of them, and keeps its other
-// keys (incrementalAlterConfigs). An invalid value is INVALID_CONFIG.
-func (a *Admin) AlterConfigs(ctx context.Context, of ConfigResource, changes ...ConfigChange) error {
-	return a.AlterConfigsOf(ctx, map[ConfigResource][]ConfigChange{of: changes})
-}
+// ConfigChanges holds the changes of each resource.
+type ConfigChanges = map[ConfigResource][]ConfigChange
 
-// AlterConfigsOf is AlterConfigs for many resources. Each succeeds or fails alone.
-func (a *Admin) AlterConfigsOf(ctx context.Context, changes map[ConfigResource][]ConfigChange) error {
+// AlterConfigs changes keys of resources and keeps their other keys (incrementalAlterConfigs).
+// Each resource takes all or none of its changes. An invalid value is INVALID_CONFIG.
+func (a *Admin) AlterConfigs(ctx context.Context, changes ConfigChanges) error {
 	return a.alterConfigs(ctx, applyChange, changes)
 }
 
-// AlterConfigsOf validates Admin.AlterConfigsOf.
-func (v Validator) AlterConfigsOf(ctx context.Context, changes map[ConfigResource][]ConfigChange) error {
+// AlterConfigs validates Admin.AlterConfigs.
+func (v Validator) AlterConfigs(ctx context.Context, changes ConfigChanges) error {
 	return v.admin.alterConfigs(ctx, validateChange, changes)
 }
 
-func (a *Admin) alterConfigs(ctx context.Context, mode changeMode, changes map[ConfigResource][]ConfigChange) error {
+func (a *Admin) alterConfigs(ctx context.Context, mode changeMode, changes ConfigChanges) error {
 	nodeOf := func(of ConfigResource) string {
 		if a.conn.Controllers && of.kind == kmsg.ConfigResourceTypeBroker {
 			return "" // only the active controller writes the metadata log

@@ -38,16 +38,9 @@ func (f GroupFilter) allows(g GroupListing) bool {
 	return in(f.Types, cmp.Or(g.Type, "Classic")) && in(f.States, g.State) && (len(f.Protocols) == 0 || slices.Contains(f.Protocols, g.Protocol))
 }
 
-// ListGroups lists the groups of all coordinators, sorted by id (listGroups). If a broker
-// fails, it returns the groups of the others with the error.
-func (a *Admin) ListGroups(ctx context.Context) (groups []GroupListing, err error) {
-	groups, err = a.ListGroupsMatching(ctx, GroupFilter{})
-	slices.SortFunc(groups, func(x, y GroupListing) int { return cmp.Compare(x.GroupID, y.GroupID) })
-	return groups, err
-}
-
-// ListGroupsMatching is ListGroups with a filter. It keeps the order of the brokers' responses.
-func (a *Admin) ListGroupsMatching(ctx context.Context, filter GroupFilter) ([]GroupListing, error) {
+// ListGroups lists the groups that the filter selects, in the order of the brokers' responses
+// (listGroups). If a broker fails, it returns the groups of the others with the error.
+func (a *Admin) ListGroups(ctx context.Context, filter GroupFilter) ([]GroupListing, error) {
 	groups, err := callAllBrokers(ctx, a, func(ctx context.Context, broker brokerRoute) (groups []GroupListing, err error) {
 		request := kmsg.NewPtrListGroupsRequest()
 		request.StatesFilter, request.TypesFilter = filter.States, filter.Types

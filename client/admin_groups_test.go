@@ -127,7 +127,7 @@ func TestGroupsAreFilteredAndMembersRemoved(t *testing.T) {
 		"[{idle Classic  Empty}]": {Protocols: []string{""}},
 		"[]":                      {Types: []string{"Consumer"}},
 	} {
-		got, err := admin.ListGroupsMatching(ctx, filter)
+		got, err := admin.ListGroups(ctx, filter)
 		slices.SortFunc(got, func(x, y client.GroupListing) int { return strings.Compare(x.GroupID, y.GroupID) })
 		if err != nil || fmt.Sprint(got) != want {
 			t.Errorf("%+v: %v, %v", filter, got, err)
@@ -149,13 +149,13 @@ func TestFencingUsesTheRequestTimeoutAndAborts(t *testing.T) {
 	noFailure(t, admin.FenceProducers(ctx, "idle"), quietAdmin(t, with(node)).FenceProducers(ctx, "capped"))
 	p := openTransaction(t, node.Addr(), "busy")
 	for _, filter := range []client.TransactionFilter{{States: []string{"Ongoing"}}, {IDPattern: "b.*"}} {
-		if got, err := admin.ListTransactionsMatching(ctx, filter); err != nil || len(got) != 1 || got[0].TransactionalID != "busy" {
+		if got, err := admin.ListTransactions(ctx, filter); err != nil || len(got) != 1 || got[0].TransactionalID != "busy" {
 			t.Errorf("%+v: %v, %v", filter, got, err)
 		}
 	}
-	_, err := admin.ListTransactionsMatching(ctx, client.TransactionFilter{States: []string{"Open"}})
+	_, err := admin.ListTransactions(ctx, client.TransactionFilter{States: []string{"Open"}})
 	failsWith(t, err, kerr.InvalidRequest)
-	_, err = quietAdmin(t, with(node), kgo.MaxVersions(kversion.V3_0_0())).ListTransactionsMatching(ctx, client.TransactionFilter{LongerThan: new(time.Hour)})
+	_, err = quietAdmin(t, with(node), kgo.MaxVersions(kversion.V3_0_0())).ListTransactions(ctx, client.TransactionFilter{LongerThan: new(time.Hour)})
 	failsWith(t, err, client.ErrUnsupportedVersion)
 
 	noFailure(t, admin.FenceProducers(ctx, "busy"))
@@ -178,9 +178,9 @@ func TestGroupAndTransactionCallsSurviveACrash(t *testing.T) {
 		ctx := testwait.Context(t)
 		node := cluster.Node(cluster.Leader(topic, 0))
 		noFailure(t, node.Crash())
-		groups, err1 := admin.ListGroups(ctx)
+		groups, err1 := admin.ListGroups(ctx, client.GroupFilter{})
 		offsets, err2 := admin.ListConsumerGroupOffsets(ctx, "g")
-		transactions, err3 := admin.ListTransactions(ctx)
+		transactions, err3 := admin.ListTransactions(ctx, client.TransactionFilter{})
 		producers, err4 := admin.DescribeProducers(ctx, a0)
 		noFailure(t, err1, err2, err3, err4, admin.FenceProducers(ctx, "tx"), node.Restart())
 		if len(groups) != 1 || offsets[a0].Offset != 3 || len(transactions) != 1 || len(producers) != 1 {

@@ -104,7 +104,7 @@ func TestRequestsThatCanDiscardDataAskForNoMoreThanTheCall(t *testing.T) {
 	topic := lastSent[*kmsg.CreateTopicsRequest](p).Topics[0]
 	expectEqual(t, "the topic", fmt.Sprint(topic.NumPartitions, topic.ReplicationFactor, len(topic.Configs)), "2 3 2")
 
-	failsWith(t, admin.AlterConfigs(ctx, client.TopicConfigs("a"), client.Set("k", "v"), client.Unset("k"), client.Append("k", "v"), client.Subtract("k", "v")), kerr.UnknownServerError)
+	failsWith(t, admin.AlterConfigs(ctx, client.ConfigChanges{client.TopicConfigs("a"): {client.Set("k", "v"), client.Unset("k"), client.Append("k", "v"), client.Subtract("k", "v")}}), kerr.UnknownServerError)
 	for code, change := range lastSent[*kmsg.IncrementalAlterConfigsRequest](p).Resources[0].Configs {
 		expectEqual(t, "the operation", int(change.Op), code)
 	}

@@ -30,7 +30,7 @@ func TestTopicsAreManaged(t *testing.T) {
 	if err != nil || !slices.Equal(names, []string{"a", "b", "d"}) {
 		t.Errorf("%v, %v", names, err)
 	}
-	if err := admin.CreatePartitions(ctx, "a", 5); err != nil {
+	if err := admin.CreatePartitions(ctx, client.NewPartitions{Topic: "a", Total: 5}); err != nil {
 		t.Fatal(err)
 	}
 	topics, err := admin.DescribeTopics(ctx, "a", "z")
@@ -48,22 +48,22 @@ func TestConfigsAreChanged(t *testing.T) {
 	node := testnode.Start(t, kafkatest.Topic("a", 1, "retention.ms=5000", "cleanup.policy=compact"))
 	admin, ctx := newAdmin(t, node), testwait.Context(t)
 	of := client.TopicConfigs("a")
-	if err := admin.AlterConfigs(ctx, of, client.Set("segment.ms", "7000"), client.Unset("retention.ms"), client.Append("cleanup.policy", "delete")); err != nil {
+	if err := admin.AlterConfigs(ctx, client.ConfigChanges{of: {client.Set("segment.ms", "7000"), client.Unset("retention.ms"), client.Append("cleanup.policy", "delete")}}); err != nil {
 		t.Fatal(err)
 	}
-	entries, err := admin.DescribeConfigs(ctx, of)
+	described, err := admin.DescribeConfigs(ctx, of)
 	if err != nil {
 		t.Fatal(err)
 	}
 	got := map[string]client.ConfigEntry{}
-	for _, e := range entries {
+	for _, e := range described[of] {
 		got[e.Name] = e
 	}
 	if got["segment.ms"].Value != "7000" || got["segment.ms"].Default || got["segment.ms"].Source != "DYNAMIC_TOPIC_CONFIG" || !got["retention.ms"].Default ||
 		got["cleanup.policy"].Value != "compact,delete" {
 		t.Errorf("%+v", got)
 	}
-	err = admin.AlterConfigs(ctx, of, client.Set("segment.ms", "x"))
+	err = admin.AlterConfigs(ctx, client.ConfigChanges{of: {client.Set("segment.ms", "x")}})
 	errorIs(t, err, func(err error) bool { _, name := client.Code(err); return name == "INVALID_CONFIG" }, "an invalid config")
 }
 
@@ -87,7 +87,7 @@ func TestGroupsAndTheirOffsets(t *testing.T) {
 	if g := groups["g"]; g.Type != "Classic" || g.State != "Stable" || len(g.Members) != 1 || g.Members[0].ClientID != "me" || !slices.Equal(g.Members[0].Assignment, []client.TopicPartition{a0}) {
 		t.Errorf("%+v", g)
 	}
-	listed, err := admin.ListGroups(ctx)
+	listed, err := admin.ListGroups(ctx, client.GroupFilter{})
 	if err != nil || len(listed) != 1 || listed[0].GroupID != "g" || listed[0].State != "Stable" {
 		t.Errorf("%+v, %v", listed, err)
 	}

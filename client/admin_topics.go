@@ -3,9 +3,7 @@ package client
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
-	"math"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -109,28 +107,18 @@ type NewPartitions struct {
 	Assignments [][]int32
 }
 
-// CreatePartitions is IncreasePartitions for one topic.
-func (a *Admin) CreatePartitions(ctx context.Context, topic string, total int) error {
-	if total < 0 || total > math.MaxInt32 {
-		var all refusals
-		all.add("topic "+topic, kerr.InvalidPartitions, fmt.Sprintf("%d is not a partition count", total))
-		return all.join()
-	}
-	return a.IncreasePartitions(ctx, NewPartitions{Topic: topic, Total: int32(total)})
-}
-
-// IncreasePartitions adds partitions to topics (createPartitions). Keys map to other
+// CreatePartitions adds partitions to topics (createPartitions). Keys map to other
 // partitions from then on.
-func (a *Admin) IncreasePartitions(ctx context.Context, topics ...NewPartitions) error {
-	return a.increasePartitions(ctx, applyChange, topics)
+func (a *Admin) CreatePartitions(ctx context.Context, topics ...NewPartitions) error {
+	return a.createPartitions(ctx, applyChange, topics)
 }
 
-// IncreasePartitions validates Admin.IncreasePartitions.
-func (v Validator) IncreasePartitions(ctx context.Context, topics ...NewPartitions) error {
-	return v.admin.increasePartitions(ctx, validateChange, topics)
+// CreatePartitions validates Admin.CreatePartitions.
+func (v Validator) CreatePartitions(ctx context.Context, topics ...NewPartitions) error {
+	return v.admin.createPartitions(ctx, validateChange, topics)
 }
 
-func (a *Admin) increasePartitions(ctx context.Context, mode changeMode, topics []NewPartitions) error {
+func (a *Admin) createPartitions(ctx context.Context, mode changeMode, topics []NewPartitions) error {
 	if len(topics) == 0 {
 		return nil
 	}

@@ -34,17 +34,10 @@ type TransactionFilter struct {
 	IDPattern string
 }
 
-// ListTransactions lists the transactional ids of all coordinators, sorted (listTransactions).
-// If a broker fails, it returns the ids of the others with the error.
-func (a *Admin) ListTransactions(ctx context.Context) (listed []TransactionListing, err error) {
-	listed, err = a.ListTransactionsMatching(ctx, TransactionFilter{})
-	slices.SortFunc(listed, func(x, y TransactionListing) int { return cmp.Compare(x.TransactionalID, y.TransactionalID) })
-	return listed, err
-}
-
-// ListTransactionsMatching is ListTransactions with a filter. It keeps the order of the brokers'
-// responses. A filter that a broker is too old for is ErrUnsupportedVersion.
-func (a *Admin) ListTransactionsMatching(ctx context.Context, filter TransactionFilter) ([]TransactionListing, error) {
+// ListTransactions lists the transactional ids that the filter selects, in the order of the brokers'
+// responses (listTransactions). If a broker fails, it returns the ids of the others with the error.
+// A filter that a broker is too old for is ErrUnsupportedVersion.
+func (a *Admin) ListTransactions(ctx context.Context, filter TransactionFilter) ([]TransactionListing, error) {
 	listed, err := callAllBrokers(ctx, a, filter.listAt)
 	return distinctBy(listed, func(t TransactionListing) string { return t.TransactionalID }), err
 }
@@ -78,7 +71,6 @@ func (f TransactionFilter) listAt(ctx context.Context, broker brokerRoute) (list
 // TransactionDescription is the state of a transactional.id.
 type TransactionDescription struct {
 	TransactionListing
-	Coordinator   int32
 	ProducerEpoch int16
 	Timeout       time.Duration
 	Started       time.Time // zero when no transaction is open
@@ -106,8 +98,8 @@ func describeTransactions(ctx context.Context, coordinator brokerRoute, ids []st
 		}
 		d := TransactionDescription{
 			TransactionListing: TransactionListing{t.TransactionalID, t.ProducerID, t.State, coordinator.ID},
-			Coordinator:        coordinator.ID, ProducerEpoch: t.ProducerEpoch,
-			Timeout: time.Duration(t.TimeoutMillis) * time.Millisecond, Partitions: flat(partitions),
+			ProducerEpoch:      t.ProducerEpoch,
+			Timeout:            time.Duration(t.TimeoutMillis) * time.Millisecond, Partitions: flat(partitions),
 		}
 		if t.StartTimestamp >= 0 {
 			d.Started = time.UnixMilli(t.StartTimestamp)

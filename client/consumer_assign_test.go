@@ -296,7 +296,7 @@ func TestAMissingTopicDoesNotStopOthers(t *testing.T) {
 	if len(ends) != 1 || ends[a0] != 1 {
 		t.Error(ends)
 	}
-	noFailure(t, c.CommitSync(testwait.Context(t), nil), newAdmin(t, node).CreatePartitions(testwait.Context(t), "a", 2))
+	noFailure(t, c.CommitSync(testwait.Context(t), nil), newAdmin(t, node).CreatePartitions(testwait.Context(t), client.NewPartitions{Topic: "a", Total: 2}))
 	writeTo(t, with(node), a1, "new partition")
 	if ends, err := c.EndOffsets(testwait.Context(t), a1); err != nil || ends[a1] != 1 { // never from a cache
 		t.Error(ends, err)

@@ -144,7 +144,7 @@ func TestPatternsFindNewTopicsAndPartitions(t *testing.T) {
 		admin := newAdmin(t, node)
 		noFailure(t, admin.CreateTopics(testwait.Context(t), client.NewTopic{Name: "b"}))
 		pollUntil(t, "b is assigned", owns(c, 2), c)
-		noFailure(t, admin.CreatePartitions(testwait.Context(t), "a", 2))
+		noFailure(t, admin.CreatePartitions(testwait.Context(t), client.NewPartitions{Topic: "a", Total: 2}))
 		pollUntil(t, "a-1 is assigned", owns(c, 3), c)
 		noFailure(t, c.SubscribePattern("x|y", client.RebalanceListener{}))
 		pollUntil(t, "only x is assigned", func() bool { return fmt.Sprint(c.Assignment()) == "[x-0]" }, c)

@@ -71,7 +71,7 @@ func TestResetToTheLatestOffsetWarnsAboutSkippedRecords(t *testing.T) {
 	writeTo(t, with(node), a0, "0")
 	startAt(a0, 1, 0)
 
-	noFailure(t, newAdmin(t, node).CreatePartitions(ctx, "a", 2))
+	noFailure(t, newAdmin(t, node).CreatePartitions(ctx, client.NewPartitions{Topic: "a", Total: 2}))
 	writeTo(t, with(node), a1, "0", "1")
 	startAt(a1, 2, 1) // a partition that was added
 

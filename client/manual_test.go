@@ -385,7 +385,10 @@ func TestManualAdmin(t *testing.T) {
 		t.Errorf("ListOffsets returned %v, %v", ends, err)
 	}
 
-	err = admin.ValidateOnly().AlterConfigsOf(ctx, map[client.ConfigResource][]client.ConfigChange{
+	orders := client.TopicConfigs("orders")
+	err = admin.AlterConfigs(ctx, client.ConfigChanges{orders: {client.Set("retention.ms", "86400000"), client.Unset("segment.ms")}})
+	succeed(t, err)
+	err = admin.ValidateOnly().AlterConfigs(ctx, client.ConfigChanges{
 		client.TopicConfigs("orders"): {client.Set("retention.ms", "86400000"), client.Unset("segment.ms")},
 		client.BrokerConfigs("1"):     {client.Set("log.cleaner.threads", "2")},
 	})

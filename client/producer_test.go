@@ -264,7 +264,7 @@ func TestATopicThatHasGrown(t *testing.T) {
 	producer := newProducer(t, with(node))
 	for _, partitions := range []int32{1, 3} {
 		if partitions > 1 {
-			if err := newAdmin(t, node).CreatePartitions(testwait.Context(t), "a", int(partitions)); err != nil {
+			if err := newAdmin(t, node).CreatePartitions(testwait.Context(t), client.NewPartitions{Topic: "a", Total: partitions}); err != nil {
 				t.Fatal(err)
 			}
 		}

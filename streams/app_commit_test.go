@@ -78,7 +78,7 @@ func TestFailedTransactionLeavesNoStateAndIsRepeated(t *testing.T) {
 		t.Run("cache="+cache, func(t *testing.T) {
 			properties := client.Properties{"statestore.cache.max.bytes": cache, "commit.interval.ms": "1"}
 			interrupt(t, properties, func(in interruption) {
-				listed, err := in.admin.ListTransactions(t.Context())
+				listed, err := in.admin.ListTransactions(t.Context(), client.TransactionFilter{})
 				if err != nil || len(listed) != 1 {
 					t.Fatalf("the transactional ids are %v (%v)", listed, err)
 				}

@@ -36,7 +36,7 @@ func TestTheListenerSeesAnApplicationFromItsStartToItsEnd(t *testing.T) {
 	const ran = "(rebalancing running )+(rebalancing )?"
 	run(func(app *running) { app.stop(t) }, ran+"stopping stopped")
 	run(func(*running) { produce(t, addr, client.ProducerRecord{Topic: "lines", Value: []byte("panic")}) }, ran+"stopping failed")
-	check(t, newAdmin(t, addr).CreatePartitions(t.Context(), "lines", 5))
+	check(t, newAdmin(t, addr).CreatePartitions(t.Context(), client.NewPartitions{Topic: "lines", Total: 5}))
 	testwait.Until(t, "the topic has grown", func() bool {
 		described, err := newAdmin(t, addr).DescribeTopics(t.Context(), "lines")
 		return err == nil && len(described["lines"].Partitions) == 5

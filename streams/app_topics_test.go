@@ -100,13 +100,13 @@ func TestASourceTopicGrows(t *testing.T) {
 	admin := newAdmin(t, addr)
 	stateless := startCopy(t, addr)
 	awaitCopy(t, addr, 3, "before")
-	check(t, admin.CreatePartitions(t.Context(), "lines", 5))
+	check(t, admin.CreatePartitions(t.Context(), client.NewPartitions{Topic: "lines", Total: 5}))
 	awaitCopy(t, addr, 4, "after")
 	stateless.stop(t)
 
 	stateful := startWordCount(t, addr, watchful)
 	testwait.Until(t, "the stateful application runs", stateful.Ready)
-	check(t, admin.CreatePartitions(t.Context(), "lines", 6))
+	check(t, admin.CreatePartitions(t.Context(), client.NewPartitions{Topic: "lines", Total: 6}))
 	stateful.failsWith(t, "has 5 partitions, but the source topics now need 6")
 }
 

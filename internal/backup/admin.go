@@ -93,7 +93,7 @@ func (s *settings) checkRead(what string, err error) bool {
 // readDefaults reads the dynamic defaults of all brokers. Of a sensitive one it keeps only the name.
 func (a *admin) readDefaults(ctx context.Context, s *settings) {
 	resource := client.BrokerConfigs("")
-	described, err := a.Admin.DescribeConfigsOf(ctx, resource)
+	described, err := a.Admin.DescribeConfigs(ctx, resource)
 	if !s.checkRead("the defaults of the brokers", err) {
 		return
 	}

@@ -16,7 +16,7 @@ import (
 func (a *admin) committedOffsets(ctx context.Context) (r requestedPositions) {
 	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
-	listed, err := a.Admin.ListGroups(ctx)
+	listed, err := a.Admin.ListGroups(ctx, client.GroupFilter{})
 	r.lack("the list of groups", err)
 	var ids []string
 	for _, g := range listed {

@@ -24,7 +24,7 @@ const (
 func (a *admin) shareOffsets(ctx context.Context) (r requestedPositions) {
 	ctx, cancel := context.WithTimeout(ctx, adminTimeout)
 	defer cancel()
-	groups, err := a.Admin.ListGroupsMatching(ctx, client.GroupFilter{Types: []string{shareType}})
+	groups, err := a.Admin.ListGroups(ctx, client.GroupFilter{Types: []string{shareType}})
 	r.lack("the list of groups", err)
 	described := make([][]groupadmin.ShareOffset, len(groups))
 	failures := make([]error, len(groups))

@@ -39,12 +39,13 @@ func settingsOf(t *testing.T, address string) map[string]string {
 			t.Error(err)
 		}
 	}()
-	entries, err := admin.DescribeConfigs(testwait.Context(t), client.BrokerConfigs("1"))
+	resource := client.BrokerConfigs("1")
+	described, err := admin.DescribeConfigs(testwait.Context(t), resource)
 	if err != nil {
 		t.Fatal(err)
 	}
 	settings := map[string]string{}
-	for _, entry := range entries {
+	for _, entry := range described[resource] {
 		settings[entry.Name] = entry.Value
 	}
 	return settings

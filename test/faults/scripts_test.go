@@ -202,11 +202,12 @@ func (s *script) adminStep(name string, _ []int) (any, error) {
 		}
 		return strings.Join(led, " "), err
 	case "alter-configs":
-		return nil, a.AlterConfigs(s.ctx, client.TopicConfigs(s.id), client.Set("retention.ms", "99999999"))
+		return nil, a.AlterConfigs(s.ctx, client.ConfigChanges{client.TopicConfigs(s.id): {client.Set("retention.ms", "99999999")}})
 	case "describe-configs":
-		entries, err := a.DescribeConfigs(s.ctx, client.TopicConfigs(s.id))
-		if i := slices.IndexFunc(entries, func(e client.ConfigEntry) bool { return e.Name == "max.message.bytes" }); i >= 0 {
-			return entries[i].Value, err
+		resource := client.TopicConfigs(s.id)
+		described, err := a.DescribeConfigs(s.ctx, resource)
+		if i := slices.IndexFunc(described[resource], func(e client.ConfigEntry) bool { return e.Name == "max.message.bytes" }); i >= 0 {
+			return described[resource][i].Value, err
 		}
 		return nil, err
 	case "list-offsets":

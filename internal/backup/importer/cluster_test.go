@@ -66,7 +66,7 @@ func (c *target) hold(partitions int, replicas int16, configs map[string]string)
 
 func (c *target) release() {
 	c.t.Helper()
-	check(c.t, c.Admin.AlterConfigs(c.ctx, client.TopicConfigs("a"), client.Unset(TopicKey)))
+	check(c.t, c.Admin.AlterConfigs(c.ctx, client.ConfigChanges{client.TopicConfigs("a"): {client.Unset(TopicKey)}}))
 }
 
 // read returns the offsets of the records of a partition, whose keys and timestamps must fit them.

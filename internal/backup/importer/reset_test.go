@@ -74,7 +74,7 @@ func TestOnlyARestoringAndFollowedTopicIsReset(t *testing.T) {
 	if err := Reset(c.ctx, c.Cluster, partitionsOf("a", 1)); !errors.Is(err, ErrNotFollowed) {
 		t.Fatalf("a topic that is only restoring: %v", err)
 	}
-	check(t, c.Admin.AlterConfigs(c.ctx, client.TopicConfigs("a"), client.Set(kafka.RestoreFollowsKey, "source")))
+	check(t, c.Admin.AlterConfigs(c.ctx, client.ConfigChanges{client.TopicConfigs("a"): {client.Set(kafka.RestoreFollowsKey, "source")}}))
 	check(t, Reset(c.ctx, c.Cluster, partitionsOf("a", 1)))
 	c.load(0, 2)
 

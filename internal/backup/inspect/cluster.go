@@ -134,7 +134,7 @@ func (c *Cluster) Configs(ctx context.Context, kind func(string) client.ConfigRe
 		for _, name := range batch {
 			resources = append(resources, kind(name))
 		}
-		described, err := c.Admin.DescribeConfigsOf(ctx, resources...)
+		described, err := c.Admin.DescribeConfigs(ctx, resources...)
 		failures = append(failures, adminconn.SplitErrors(err)...)
 		for _, name := range batch {
 			if entries, ok := described[kind(name)]; ok {
@@ -145,7 +145,7 @@ func (c *Cluster) Configs(ctx context.Context, kind func(string) client.ConfigRe
 	return configs, errors.Join(failures...)
 }
 
-func configOf(entries []client.ConfigDescription) Config {
+func configOf(entries []client.ConfigEntry) Config {
 	config := Config{Own: map[string]string{}, Effective: map[string]string{}}
 	for _, e := range entries {
 		if e.Sensitive {

@@ -18,7 +18,7 @@ import (
 type access struct {
 	acls   []client.ACL
 	quotas []client.QuotaChange
-	groups map[client.ConfigResource][]client.ConfigChange
+	groups client.ConfigChanges
 	// defaults are the dynamic defaults of all brokers.
 	defaults []client.ConfigChange
 }
@@ -225,7 +225,7 @@ func (p *Plan) planGroupConfigs(ctx context.Context, groups map[string]state.Gro
 	if err != nil {
 		return fmt.Errorf("read the configurations of the target's groups: %w", err)
 	}
-	p.access.groups = map[client.ConfigResource][]client.ConfigChange{}
+	p.access.groups = client.ConfigChanges{}
 	for id, g := range groups {
 		for key, value := range g.Configs {
 			if _, set := present[id].Own[key]; !set {
@@ -238,7 +238,7 @@ func (p *Plan) planGroupConfigs(ctx context.Context, groups map[string]state.Gro
 	if len(p.access.groups) == 0 {
 		return nil
 	}
-	if err := p.options.Cluster.Admin.ValidateOnly().AlterConfigsOf(ctx, p.access.groups); err != nil {
+	if err := p.options.Cluster.Admin.ValidateOnly().AlterConfigs(ctx, p.access.groups); err != nil {
 		p.problem("The target refuses the configuration of a group. Set that key in the target first: %v", err)
 	}
 	return nil
@@ -267,7 +267,7 @@ func (e *execution) applyAccess(ctx context.Context) error {
 	e.options.Progress("creating ACLs and quotas")
 	admin := e.options.Cluster.Admin
 	if len(e.access.defaults) > 0 {
-		if err := admin.AlterConfigs(ctx, client.BrokerConfigs(""), e.access.defaults...); err != nil {
+		if err := admin.AlterConfigs(ctx, client.ConfigChanges{client.BrokerConfigs(""): e.access.defaults}); err != nil {
 			return fmt.Errorf("set the cluster's defaults: %w", err)
 		}
 	}
@@ -286,7 +286,7 @@ func (e *execution) applyAccess(ctx context.Context) error {
 	if len(e.access.groups) == 0 {
 		return nil
 	}
-	if err := admin.AlterConfigsOf(ctx, e.access.groups); err != nil {
+	if err := admin.AlterConfigs(ctx, e.access.groups); err != nil {
 		return fmt.Errorf("configure the groups: %w", err)
 	}
 	return nil

@@ -29,12 +29,12 @@ func (p *Plan) planDefaults(ctx context.Context) error {
 		return nil
 	}
 	cluster := client.BrokerConfigs("")
-	entries, readErr := p.options.Cluster.Admin.DescribeConfigs(ctx, cluster)
+	described, readErr := p.options.Cluster.Admin.DescribeConfigs(ctx, cluster)
 	if readErr != nil && !isRefusal(readErr) {
 		return fmt.Errorf("read the target's defaults: %w", readErr)
 	}
 	present := map[string]string{}
-	for _, e := range entries {
+	for _, e := range described[cluster] {
 		present[e.Name] = e.Value
 	}
 	for _, key := range slices.Sorted(maps.Keys(saved.Defaults)) {
@@ -55,7 +55,7 @@ func (p *Plan) planDefaults(ctx context.Context) error {
 		case set && !automatic:
 			reason = "the target has set " + current
 		default:
-			err := p.options.Cluster.Admin.ValidateOnly().AlterConfigsOf(ctx, map[client.ConfigResource][]client.ConfigChange{cluster: {change}})
+			err := p.options.Cluster.Admin.ValidateOnly().AlterConfigs(ctx, client.ConfigChanges{cluster: {change}})
 			if err == nil {
 				p.access.defaults = append(p.access.defaults, change)
 				p.note("The cluster default %s=%s is restored.", key, saved.Defaults[key])

@@ -246,7 +246,7 @@ func (e *execution) resetKeys(ctx context.Context, t *Topic, keys ...string) err
 			changes = append(changes, client.Unset(key))
 		}
 	}
-	if err := e.options.Cluster.Admin.AlterConfigs(ctx, client.TopicConfigs(t.Name), changes...); err != nil {
+	if err := e.options.Cluster.Admin.AlterConfigs(ctx, client.ConfigChanges{client.TopicConfigs(t.Name): changes}); err != nil {
 		return err
 	}
 	return e.await(ctx, func() error {

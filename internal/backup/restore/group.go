@@ -106,7 +106,7 @@ func (p *GroupPlan) readTarget(ctx context.Context) error {
 		return fmt.Errorf("list the target's topics: %w", err)
 	}
 	p.existing = listing.Topics
-	groups, err := p.options.Cluster.Admin.ListGroups(ctx)
+	groups, err := p.options.Cluster.Admin.ListGroups(ctx, client.GroupFilter{})
 	if err != nil {
 		return fmt.Errorf("list the target's groups: %w", err)
 	}
@@ -187,7 +187,7 @@ func (p *GroupPlan) planConfigs(ctx context.Context, g *Group) error {
 	if len(g.Configs) == 0 {
 		return nil
 	}
-	if err := p.options.Cluster.Admin.ValidateOnly().AlterConfigsOf(ctx, g.configChanges()); err != nil {
+	if err := p.options.Cluster.Admin.ValidateOnly().AlterConfigs(ctx, g.configChanges()); err != nil {
 		p.problem("The target refuses the configuration of group %s. Set that key in the target first: %v", g.ID, err)
 	}
 	return nil

@@ -35,19 +35,19 @@ func (p *GroupPlan) Execute(ctx context.Context) error {
 // restoreGroup sets the configuration first, so that a group with offsets never lacks it.
 func (p *GroupPlan) restoreGroup(ctx context.Context, g *Group) error {
 	if len(g.Configs) > 0 {
-		if err := p.options.Cluster.Admin.AlterConfigsOf(ctx, g.configChanges()); err != nil {
+		if err := p.options.Cluster.Admin.AlterConfigs(ctx, g.configChanges()); err != nil {
 			return err
 		}
 	}
 	return p.setOffsets(ctx, g)
 }
 
-func (g *Group) configChanges() map[client.ConfigResource][]client.ConfigChange {
+func (g *Group) configChanges() client.ConfigChanges {
 	var changes []client.ConfigChange
 	for key, value := range g.Configs {
 		changes = append(changes, client.Set(key, value))
 	}
-	return map[client.ConfigResource][]client.ConfigChange{client.GroupConfigs(g.ID): changes}
+	return client.ConfigChanges{client.GroupConfigs(g.ID): changes}
 }
 
 // setOffsets leaves out the offsets that do not change. A share group would forget what it has

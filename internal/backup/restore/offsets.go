@@ -133,10 +133,11 @@ func (p *Plan) checkMembers(ctx context.Context, groups, shareGroups map[string]
 	if len(groups) == 0 {
 		return
 	}
-	listed, err := p.options.Cluster.Admin.ListGroups(ctx)
+	listed, err := p.options.Cluster.Admin.ListGroups(ctx, client.GroupFilter{})
 	if err != nil {
 		p.warn("Cannot check whether the target's groups have members: %v", err)
 	}
+	slices.SortFunc(listed, func(a, b client.GroupListing) int { return strings.Compare(a.GroupID, b.GroupID) })
 	for _, g := range listed {
 		switch {
 		case !groups[g.GroupID] || g.State == "Dead":

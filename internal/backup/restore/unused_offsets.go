@@ -59,7 +59,7 @@ func (e *execution) storeUnusedOffsets(ctx context.Context, t *Topic) error {
 	if text == "" {
 		return nil
 	}
-	err := e.options.Cluster.Admin.AlterConfigs(ctx, client.TopicConfigs(t.Name), client.Set(kafka.RestoreGapsKey, text))
+	err := e.options.Cluster.Admin.AlterConfigs(ctx, client.ConfigChanges{client.TopicConfigs(t.Name): {client.Set(kafka.RestoreGapsKey, text)}})
 	if err == nil || errors.Is(err, kerr.InvalidConfig) || errors.Is(err, client.ErrTopicAuthorization) {
 		return nil
 	}

@@ -27,7 +27,7 @@ func (s *Source) Visible(ctx context.Context, producers []kafka.ProducerID, time
 func (s *Source) listProducers(ctx context.Context, filter client.TransactionFilter, timeout time.Duration) (map[kafka.ProducerID]bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	listed, err := s.cluster.Admin.ListTransactionsMatching(ctx, filter)
+	listed, err := s.cluster.Admin.ListTransactions(ctx, filter)
 	producers := map[kafka.ProducerID]bool{}
 	for _, t := range listed {
 		producers[kafka.ProducerID(t.ProducerID)] = true

@@ -48,7 +48,7 @@ func (s *Source) AwaitMarkers(ctx context.Context, timeout time.Duration) error 
 
 // committing lists the transactional ids in PrepareCommit.
 func (s *Source) committing(ctx context.Context) (map[string]bool, error) {
-	listed, err := s.cluster.Admin.ListTransactionsMatching(ctx, client.TransactionFilter{States: []string{"PrepareCommit"}})
+	listed, err := s.cluster.Admin.ListTransactions(ctx, client.TransactionFilter{States: []string{"PrepareCommit"}})
 	ids := map[string]bool{}
 	for _, t := range listed {
 		ids[t.TransactionalID] = true

@@ -85,7 +85,7 @@ func (p *pair) awaitBroker() {
 	ctx := p.t.Context()
 	p.changes++
 	value := strconv.Itoa(p.changes)
-	check(p.t, p.options.Cluster.Admin.AlterConfigs(ctx, client.TopicConfigs(kafka.StandbyStateTopic), client.Set("min.compaction.lag.ms", value)))
+	check(p.t, p.options.Cluster.Admin.AlterConfigs(ctx, client.ConfigChanges{client.TopicConfigs(kafka.StandbyStateTopic): {client.Set("min.compaction.lag.ms", value)}}))
 	testwait.Equal(p.t, "the broker", value, func() string {
 		configs := must(p.options.Cluster.Configs(ctx, client.TopicConfigs, []string{kafka.StandbyStateTopic}))
 		return configs[kafka.StandbyStateTopic].Own["min.compaction.lag.ms"]

@@ -103,7 +103,7 @@ func (p *promotion) readSource(ctx context.Context, of part, point state.Point) 
 }
 
 func (s *sourceState) readGroups(ctx context.Context, source *inspect.Cluster) (err error) {
-	s.groups, err = source.Admin.ListGroups(ctx)
+	s.groups, err = source.Admin.ListGroups(ctx, client.GroupFilter{})
 	if err != nil {
 		return err
 	}
@@ -162,7 +162,7 @@ func (s *sourceState) readTransactionalIDs(ctx context.Context, source *inspect.
 	if len(open) == 0 {
 		return
 	}
-	listed, _ := source.Admin.ListTransactionsMatching(ctx, filter) // Only a message depends on them.
+	listed, _ := source.Admin.ListTransactions(ctx, filter) // Only a message depends on them.
 	s.transactionalIDs = map[kafka.ProducerID]string{}
 	for _, t := range listed {
 		s.transactionalIDs[kafka.ProducerID(t.ProducerID)] = t.TransactionalID

@@ -133,7 +133,7 @@ func (r *round) addTopic(ctx context.Context, id state.ID) error {
 		return err
 	}
 	if existing != nil {
-		return r.cluster.Admin.CreatePartitions(ctx, saved.Name, int(saved.Partitions))
+		return r.cluster.Admin.CreatePartitions(ctx, client.NewPartitions{Topic: saved.Name, Total: saved.Partitions})
 	}
 	saved.Replicas = cmp.Or(r.replicas, saved.Replicas)
 	request := r.configurer.HeldTopic(saved)
@@ -175,7 +175,7 @@ func (r *round) configureTopics(ctx context.Context) error {
 		if err := r.confirmFollowed(ctx, t); err != nil {
 			return err
 		}
-		switch err := r.cluster.Admin.AlterConfigs(ctx, client.TopicConfigs(t.Name), changes...); {
+		switch err := r.cluster.Admin.AlterConfigs(ctx, client.ConfigChanges{client.TopicConfigs(t.Name): changes}); {
 		case err == nil:
 			t.configs = wanted
 		case isRefusal(err):

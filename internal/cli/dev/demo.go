@@ -159,7 +159,7 @@ func (d *demo) create(ctx context.Context, kafka client.Properties, workerURL st
 		}
 	}
 	// The connectors store offsets every second. A segment of the default size would collect them for a week.
-	return admin.AlterConfigs(ctx, client.TopicConfigs(workerTopic("offset")), client.Set("segment.bytes", demoSegmentBytes))
+	return admin.AlterConfigs(ctx, client.ConfigChanges{client.TopicConfigs(workerTopic("offset")): {client.Set("segment.bytes", demoSegmentBytes)}})
 }
 
 func (d *demo) connectorConfig(s demoStream) map[string]string {

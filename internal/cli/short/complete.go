@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/client"
 	"barnabas/internal/cli/profile"
 	"barnabas/internal/cli/tool"
 )
@@ -83,11 +84,12 @@ func (c *Call) names(kind Kind) ([]string, error) {
 		if kind == Topic {
 			return admin.ListTopics(c.Context)
 		}
-		groups, err := admin.ListGroups(c.Context)
+		groups, err := admin.ListGroups(c.Context, client.GroupFilter{})
 		var names []string
 		for _, group := range groups {
 			names = append(names, group.GroupID)
 		}
+		slices.Sort(names)
 		return names, err
 	}
 	return nil, nil

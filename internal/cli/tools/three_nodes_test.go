@@ -160,7 +160,7 @@ func (c *transcriptCluster) awaitMetadata(marker int) {
 	d := c.admin
 	ctx := c.t.Context()
 	value := strconv.Itoa(1000 + marker)
-	if err := d.AlterConfigs(ctx, client.ClientMetricsConfigs("marker"), client.Set("interval.ms", value)); err != nil {
+	if err := d.AlterConfigs(ctx, client.ConfigChanges{client.ClientMetricsConfigs("marker"): {client.Set("interval.ms", value)}}); err != nil {
 		c.t.Fatal(err)
 	}
 	req := kmsg.NewPtrDescribeConfigsRequest()

@@ -33,7 +33,7 @@ func UnknownToCoordinators(ctx context.Context, admin *client.Admin, candidates 
 		producerIDs = append(producerIDs, p.ProducerID)
 	}
 	slices.Sort(producerIDs)
-	listed, err := admin.ListTransactionsMatching(ctx, client.TransactionFilter{ProducerIDs: slices.Compact(producerIDs)})
+	listed, err := admin.ListTransactions(ctx, client.TransactionFilter{ProducerIDs: slices.Compact(producerIDs)})
 	if err != nil {
 		return nil, &StepError{Step: "list transactions", Err: err}
 	}

@@ -37,7 +37,7 @@ func RestoringTopics(ctx context.Context, admin *client.Admin, topics ...string)
 	for _, topic := range topics {
 		resources = append(resources, client.TopicConfigs(topic))
 	}
-	described, _ := admin.DescribeConfigsOf(ctx, resources...) // The caller's own call reports its errors.
+	described, _ := admin.DescribeConfigs(ctx, resources...) // The caller's own call reports its errors.
 	for i, topic := range topics {
 		if configs := described[resources[i]]; slices.ContainsFunc(configs, isHold) {
 			restoring = append(restoring, HeldTopic{Name: topic, Followed: IsFollowed(configs)})
@@ -46,13 +46,13 @@ func RestoringTopics(ctx context.Context, admin *client.Admin, topics ...string)
 	return restoring
 }
 
-func isHold(c client.ConfigDescription) bool {
+func isHold(c client.ConfigEntry) bool {
 	return c.Name == kafka.RestoreInProgressKey && strings.EqualFold(strings.TrimSpace(c.Value), "true")
 }
 
 // IsFollowed reports whether the configuration of a topic is that of a standby's topic before its promotion.
-func IsFollowed(configs []client.ConfigDescription) bool {
-	namesSource := func(c client.ConfigDescription) bool { return c.Name == kafka.RestoreFollowsKey && c.Value != "" }
+func IsFollowed(configs []client.ConfigEntry) bool {
+	namesSource := func(c client.ConfigEntry) bool { return c.Name == kafka.RestoreFollowsKey && c.Value != "" }
 	return slices.ContainsFunc(configs, isHold) && slices.ContainsFunc(configs, namesSource)
 }
 

@@ -17,9 +17,9 @@ func TestCompleteCopiesAreThoseInSyncOrEligible(t *testing.T) {
 		Partitions: []client.PartitionInfo{{InSync: []int32{9}}, {TopicPartition: tp, Replicas: []int32{1, 2, 3, 4}, InSync: []int32{2}}},
 		Eligible:   map[int32]client.EligibleLeaders{0: {Replicas: []int32{9}}, 1: {Replicas: []int32{3}, LastKnown: []int32{4}}},
 	}
-	got := copiesOf(tp, topic, []client.ConfigDescription{
-		{ConfigEntry: client.ConfigEntry{Name: "min.insync.replicas", Value: "2"}},
-		{ConfigEntry: client.ConfigEntry{Name: "unclean.leader.election.enable", Value: "TRUE"}},
+	got := copiesOf(tp, topic, []client.ConfigEntry{
+		{Name: "min.insync.replicas", Value: "2"},
+		{Name: "unclean.leader.election.enable", Value: "TRUE"},
 	})
 	if want := (copies{described: true, complete: []int32{2, 3}, minISR: 2, unclean: true}); !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v, want %+v", got, want)

@@ -82,7 +82,7 @@ func CheckRedundancy(ctx context.Context, admin *client.Admin, changes map[clien
 	if err := unlessHidden(err); err != nil {
 		return nil, err
 	}
-	configs, err := admin.DescribeConfigsOf(ctx, resources...)
+	configs, err := admin.DescribeConfigs(ctx, resources...)
 	if err := unlessHidden(err); err != nil {
 		return nil, err
 	}
@@ -108,7 +108,7 @@ func unlessHidden(err error) error {
 	return nil
 }
 
-func copiesOf(tp client.TopicPartition, topic client.TopicDescription, configs []client.ConfigDescription) (known copies) {
+func copiesOf(tp client.TopicPartition, topic client.TopicDescription, configs []client.ConfigEntry) (known copies) {
 	i, found := slices.BinarySearchFunc(topic.Partitions, tp.Partition, func(p client.PartitionInfo, n int32) int { return cmp.Compare(p.Partition, n) })
 	if found {
 		known.described = true

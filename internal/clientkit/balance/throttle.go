@@ -163,7 +163,7 @@ func (r *Runner) throttleReplicas(ctx context.Context, moving []Partition) error
 	if err != nil {
 		return err
 	}
-	changes := map[client.ConfigResource][]client.ConfigChange{}
+	changes := client.ConfigChanges{}
 	for topic, keys := range wanted {
 		for key, entries := range keys {
 			if !slices.Contains(existing[topic][key], "*") {
@@ -181,7 +181,7 @@ func (r *Runner) releaseReplicas(ctx context.Context, topics []string, running r
 	if err != nil {
 		return err
 	}
-	changes := map[client.ConfigResource][]client.ConfigChange{}
+	changes := client.ConfigChanges{}
 	for topic, keys := range existing {
 		for key, entries := range keys {
 			finished := slices.DeleteFunc(slices.Clone(entries), func(entry string) bool {
@@ -202,11 +202,11 @@ func (r *Runner) releaseReplicas(ctx context.Context, topics []string, running r
 }
 
 // alterTopics ignores topics that were deleted.
-func (r *Runner) alterTopics(ctx context.Context, changes map[client.ConfigResource][]client.ConfigChange) error {
+func (r *Runner) alterTopics(ctx context.Context, changes client.ConfigChanges) error {
 	if len(changes) == 0 {
 		return nil
 	}
-	for _, err := range adminconn.SplitErrors(r.Admin.AlterConfigsOf(ctx, changes)) {
+	for _, err := range adminconn.SplitErrors(r.Admin.AlterConfigs(ctx, changes)) {
 		if !errors.Is(err, kerr.UnknownTopicOrPartition) {
 			return err
 		}
@@ -240,7 +240,7 @@ func (r *Runner) setRates(ctx context.Context, brokers []int32, rate string) (fo
 			}
 		}
 		if err == nil && len(changes) > 0 {
-			err = r.Admin.AlterConfigs(ctx, client.BrokerConfigs(name), changes...)
+			err = r.Admin.AlterConfigs(ctx, client.ConfigChanges{client.BrokerConfigs(name): changes})
 		}
 		mu.Lock()
 		defer mu.Unlock()

@@ -175,8 +175,8 @@ func TestFailuresOfNodes(t *testing.T) {
 		must(t, err)
 	}
 	p.expect(OK, "note partitions: Topics with one replica, which are lost with one disk: 2.")
-	must(t, p.admin.AlterConfigs(t.Context(), client.TopicConfigs("two"), client.Set("leader.replication.throttled.replicas", "00:1")))
-	must(t, p.admin.AlterConfigs(t.Context(), client.BrokerConfigs("1"), client.Set("follower.replication.throttled.rate", "5000000")))
+	must(t, p.admin.AlterConfigs(t.Context(), client.ConfigChanges{client.TopicConfigs("two"): {client.Set("leader.replication.throttled.replicas", "00:1")}}))
+	must(t, p.admin.AlterConfigs(t.Context(), client.ConfigChanges{client.BrokerConfigs("1"): {client.Set("follower.replication.throttled.rate", "5000000")}}))
 	p.expect(Warning, "rebalance or drain has left: 1. [topic two", "catch up: 1. [broker 1: follower.replication.throttled.rate=5000000]")
 
 	must(t, c.Node(3).Stop())
@@ -204,7 +204,7 @@ func TestAThrottleThatStallsAReassignment(t *testing.T) {
 	}
 	p := connect(t, nil, c.Addrs()...)
 	to := int32(3 - c.Leader("t", 0))
-	must(t, p.admin.AlterConfigs(t.Context(), client.BrokerConfigs(fmt.Sprint(to)), client.Set("follower.replication.throttled.rate", "1")))
+	must(t, p.admin.AlterConfigs(t.Context(), client.ConfigChanges{client.BrokerConfigs(fmt.Sprint(to)): {client.Set("follower.replication.throttled.rate", "1")}}))
 	must(t, p.admin.AlterPartitionReassignments(t.Context(), map[client.TopicPartition][]int32{{Topic: "t"}: {to}}, client.ReassignmentOptions{}))
 	if r := p.expect(Warning, "came no closer to their end"); strings.Contains(lines(r), "throttles:") {
 		t.Errorf("a throttle in use is reported:\n%s", lines(r))

@@ -18,10 +18,10 @@ func TestAMinISRInTheFilesThatTheClusterOverrides(t *testing.T) {
 	c := testnode.StartCluster(t, 2, kafkatest.Config("min.insync.replicas", "2"))
 	p := connect(t, nil, c.Addrs()...)
 	p.expect(OK)
-	must(t, p.admin.AlterConfigs(t.Context(), client.BrokerConfigs(""), client.Set("min.insync.replicas", "1")))
+	must(t, p.admin.AlterConfigs(t.Context(), client.ConfigChanges{client.BrokerConfigs(""): {client.Set("min.insync.replicas", "1")}}))
 	p.expect(Warning, "warning settings: The file of node 1 has min.insync.replicas=2, which is not in force",
 		"node 2: min.insync.replicas=1, from the cluster's default", "--alter --entity-type brokers --entity-default --add-config min.insync.replicas=2")
-	must(t, p.admin.AlterConfigs(t.Context(), client.BrokerConfigs(""), client.Set("min.insync.replicas", "2")))
+	must(t, p.admin.AlterConfigs(t.Context(), client.ConfigChanges{client.BrokerConfigs(""): {client.Set("min.insync.replicas", "2")}}))
 	p.expect(OK)
 }
 

@@ -50,7 +50,7 @@ func Describe(ctx context.Context, admin *client.Admin, conn *adminconn.Conn, id
 	} else if !isOtherType(err) {
 		return Group{}, err
 	}
-	listed, err := admin.ListGroups(ctx)
+	listed, err := admin.ListGroups(ctx, client.GroupFilter{})
 	if i := slices.IndexFunc(listed, func(g client.GroupListing) bool { return g.GroupID == id }); i >= 0 {
 		g := listed[i]
 		return Group{GroupDescription: client.GroupDescription{GroupID: id, Type: g.Type, Protocol: g.Protocol, State: g.State, Coordinator: -1}}, nil

@@ -35,7 +35,7 @@ func TestATableNeitherSkipsDeletedRecordsNorCommitsToAGroup(t *testing.T) {
 		t.Errorf("ReadToEnd returned %v", err)
 	}
 	f.check(table.Close())
-	if groups, err := f.admin.ListGroups(f.ctx); err != nil || len(groups) > 0 {
+	if groups, err := f.admin.ListGroups(f.ctx, client.GroupFilter{}); err != nil || len(groups) > 0 {
 		t.Errorf("groups: %v, %v", groups, err)
 	}
 }

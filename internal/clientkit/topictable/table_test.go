@@ -134,7 +134,7 @@ func TestReadsItsOwnWrites(t *testing.T) {
 		f.check(table.ReadToEnd(f.ctx))
 		f.expect(fmt.Sprintf("[a:%d c:1]", i))
 	}
-	f.check(f.admin.CreatePartitions(f.ctx, "t", 2))
+	f.check(f.admin.CreatePartitions(f.ctx, client.NewPartitions{Topic: "t", Total: 2}))
 	f.put(f.producer, 1, "d=1")
 	f.check(table.ReadToEnd(f.ctx))
 	f.expect("[a:19 c:1 d:1]")

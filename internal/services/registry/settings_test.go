@@ -42,9 +42,10 @@ func TestTheTopicIsCreatedCompactedWithTheGivenSettings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	entries, err := admin.DescribeConfigs(t.Context(), client.TopicConfigs("_schemas"))
+	resource := client.TopicConfigs("_schemas")
+	described, err := admin.DescribeConfigs(t.Context(), resource)
 	configs := map[string]string{}
-	for _, e := range entries {
+	for _, e := range described[resource] {
 		configs[e.Name] = e.Value
 	}
 	if err := errors.Join(err, admin.Close()); err != nil || configs["cleanup.policy"] != "compact" || configs["segment.ms"] != "7000000" {

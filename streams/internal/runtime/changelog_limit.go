@@ -96,21 +96,22 @@ func isRefusal(err error) bool {
 }
 
 func (m *membership) describeLimit(ctx context.Context, g *changelogGuard) (ageLimit, error) {
-	entries, err := m.admin.DescribeConfigs(ctx, client.TopicConfigs(g.topic))
+	resource := client.TopicConfigs(g.topic)
+	described, err := m.admin.DescribeConfigs(ctx, resource)
 	if isRefusal(err) {
 		l := g.limitIn(m.internalTopics(m.topics.sizes)[g.topic].Configs)
 		l.refusal = err
 		return l, nil
 	}
 	configs := map[string]string{}
-	for _, e := range entries {
+	for _, e := range described[resource] {
 		configs[e.Name] = e.Value
 	}
 	return g.limitIn(configs), err
 }
 
 func (m *membership) setLimit(ctx context.Context, g *changelogGuard, ms int64) error {
-	return m.admin.AlterConfigs(ctx, client.TopicConfigs(g.topic), client.Set(g.key(), strconv.FormatInt(ms, 10)))
+	return m.admin.AlterConfigs(ctx, client.ConfigChanges{client.TopicConfigs(g.topic): {client.Set(g.key(), strconv.FormatInt(ms, 10))}})
 }
 
 // protect makes brokers keep the records of a changelog from a timestamp on, and returns the limit that it

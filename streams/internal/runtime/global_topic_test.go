@@ -20,7 +20,9 @@ func TestGlobalTableStopsWhenItsConsumerFindsAnotherTopic(t *testing.T) {
 		closeAtEnd(r.t, producer, err)
 		r.writeWith(producer, r.in, "a=2", "c=2", "d=2")
 	}
-	grow := func(r *rig) { check(r.t, r.admin.CreatePartitions(r.working, r.in.Topic, 3)) }
+	grow := func(r *rig) {
+		check(r.t, r.admin.CreatePartitions(r.working, client.NewPartitions{Topic: r.in.Topic, Total: 3}))
+	}
 	for name, c := range map[string]struct {
 		settings []string
 		change   func(*rig)

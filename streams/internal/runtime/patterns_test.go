@@ -70,7 +70,7 @@ func TestEachChangeOfTheMatchesIsFoundAndChangesTheFingerprint(t *testing.T) {
 	expect("a topic matches", 1, 3+3)
 	create("in-b", 1)
 	expect("a smaller one matches", 2, 3+3)
-	check(t, r.admin.CreatePartitions(t.Context(), "in-b", 2))
+	check(t, r.admin.CreatePartitions(t.Context(), client.NewPartitions{Topic: "in-b", Total: 2}))
 	expect("it has grown", 2, 3+3)
 	if inputs := r.sourcesOf(r.topics, task.ID{Partition: 2}); len(inputs) != 1 || inputs[0].Topic != "in-a" {
 		t.Errorf("the last task reads %v", inputs)

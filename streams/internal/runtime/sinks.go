@@ -128,15 +128,16 @@ func (in *Instance) brokerCreatesTopics(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	for _, node := range cluster.Nodes {
-		entries, err := in.admin.DescribeConfigs(ctx, client.BrokerConfigs(strconv.Itoa(int(node.ID))))
+		resource := client.BrokerConfigs(strconv.Itoa(int(node.ID)))
+		described, err := in.admin.DescribeConfigs(ctx, resource)
 		if err != nil {
 			return false, err
 		}
-		i := slices.IndexFunc(entries, func(e client.ConfigEntry) bool { return e.Name == "auto.create.topics.enable" })
+		i := slices.IndexFunc(described[resource], func(e client.ConfigEntry) bool { return e.Name == "auto.create.topics.enable" })
 		if i < 0 {
 			return false, fmt.Errorf("broker %d does not report auto.create.topics.enable", node.ID)
 		}
-		if entries[i].Value != "false" {
+		if described[resource][i].Value != "false" {
 			return true, nil
 		}
 	}

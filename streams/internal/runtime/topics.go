@@ -254,9 +254,10 @@ func (in *Instance) topicConfig(ctx context.Context, topic string) map[string]st
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	entries, err := in.admin.DescribeConfigs(ctx, client.TopicConfigs(topic))
+	resource := client.TopicConfigs(topic)
+	described, err := in.admin.DescribeConfigs(ctx, resource)
 	configs = map[string]string{}
-	for _, e := range entries {
+	for _, e := range described[resource] {
 		configs[e.Name] = e.Value
 	}
 	if err == nil || errors.Is(err, client.ErrTopicAuthorization) {

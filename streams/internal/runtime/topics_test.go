@@ -56,7 +56,7 @@ func TestFingerprintChangesWithTheSizeOfASource(t *testing.T) {
 	r.topology = newStatelessMembership(t).topology
 	before, err := r.prepareTopics(t.Context())
 	check(t, err)
-	check(t, r.admin.CreatePartitions(t.Context(), "in", 3))
+	check(t, r.admin.CreatePartitions(t.Context(), client.NewPartitions{Topic: "in", Total: 3}))
 	after := before
 	stepUntil(t, "the topic has grown", func() {
 		after, err = r.prepareTopics(t.Context())

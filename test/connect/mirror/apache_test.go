@@ -35,10 +35,11 @@ func TestWithApacheKafkaInBothDirections(t *testing.T) {
 	for topic, s := range map[string]*site{"A.t": b, "B.t": a} {
 		s.follow(topic).await(500)
 		testwait.Equal(t, "the committed offset", "500", func() string { return fmt.Sprint(s.committed("g", topic)) })
-		entries, err := s.admin.DescribeConfigs(t.Context(), client.TopicConfigs(topic))
+		resource := client.TopicConfigs(topic)
+		described, err := s.admin.DescribeConfigs(t.Context(), resource)
 		check(t, err)
-		if !slices.ContainsFunc(entries, func(e client.ConfigEntry) bool { return e.Name == "retention.ms" && e.Value == "123456789" }) {
-			t.Errorf("%s has %v", topic, entries)
+		if !slices.ContainsFunc(described[resource], func(e client.ConfigEntry) bool { return e.Name == "retention.ms" && e.Value == "123456789" }) {
+			t.Errorf("%s has %v", topic, described[resource])
 		}
 	}
 	testwait.Equal(t, "the ACLs", "[User:owner READ]", func() string {

@@ -181,7 +181,7 @@ func TestFollowingPrintsNewRecordsAndNewPartitions(t *testing.T) {
 	next("old")
 	c.write(0, 3, "new")
 	next("new")
-	check(c.admin.CreatePartitions(ctx, "t", 2))
+	check(c.admin.CreatePartitions(ctx, client.NewPartitions{Topic: "t", Total: 2}))
 	c.write(1, 4, "added")
 	next("added")
 	next("")

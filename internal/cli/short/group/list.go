@@ -42,7 +42,7 @@ func list(c *short.Call) error {
 	if err != nil {
 		return err
 	}
-	groups, err := admin.ListGroupsMatching(c.Context, client.GroupFilter{Types: c.All("type"), States: c.All("state")})
+	groups, err := admin.ListGroups(c.Context, client.GroupFilter{Types: c.All("type"), States: c.All("state")})
 	if err != nil && len(groups) == 0 {
 		return err
 	}

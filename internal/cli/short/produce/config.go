@@ -16,9 +16,10 @@ const defaultMaxMessageBytes = 1<<20 + 12
 type topicConfig map[string]string
 
 func readConfig(admin *tool.Admin, topic string) topicConfig {
-	entries, _ := admin.DescribeConfigs(admin.IO.Context, client.TopicConfigs(topic)) // a producer often has no right to them
+	resource := client.TopicConfigs(topic)
+	described, _ := admin.DescribeConfigs(admin.IO.Context, resource) // a producer often has no right to them
 	config := topicConfig{}
-	for _, e := range entries {
+	for _, e := range described[resource] {
 		config[e.Name] = e.Value
 	}
 	return config

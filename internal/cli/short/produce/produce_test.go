@@ -241,9 +241,10 @@ func TestLinesThatDoNotSuitTheTopicGetAWarning(t *testing.T) {
 	c := start(t)
 	admin := must(client.NewAdmin(client.Properties{"bootstrap.servers": c.address}))
 	defer func() { check(admin.Close()) }()
-	check(admin.AlterConfigs(t.Context(), client.TopicConfigs("t"), client.Set("retention.ms", "86400000")))
+	check(admin.AlterConfigs(t.Context(), client.ConfigChanges{client.TopicConfigs("t"): {client.Set("retention.ms", "86400000")}}))
 	testwait.Until(t, "the limited retention", func() bool {
-		entries := must(admin.DescribeConfigs(t.Context(), client.TopicConfigs("t")))
+		topic := client.TopicConfigs("t")
+		entries := must(admin.DescribeConfigs(t.Context(), topic))[topic]
 		return slices.ContainsFunc(entries, func(e client.ConfigEntry) bool { return e.Name == "retention.ms" && !strings.HasPrefix(e.Value, "-") })
 	})
 	c.register("t-value", schemas.Avro, `"int"`)

@@ -56,7 +56,7 @@ func editsOf(c *short.Call) (edits, error) {
 
 // alteration is what a command line changes in all of its topics.
 type alteration struct {
-	configs map[client.ConfigResource][]client.ConfigChange
+	configs client.ConfigChanges
 	growth  []client.NewPartitions
 	losses  []string // the changes that can delete records, for the user
 	results short.Results
@@ -80,7 +80,7 @@ func alter(c *short.Call) error {
 	if err != nil {
 		return err
 	}
-	a := alteration{configs: map[client.ConfigResource][]client.ConfigChange{}, results: short.Results{}}
+	a := alteration{configs: client.ConfigChanges{}, results: short.Results{}}
 	if err := a.planGrowth(c, admin, topics, int32(total)); err != nil {
 		return err
 	}
@@ -107,7 +107,7 @@ func (a *alteration) planGrowth(c *short.Call, admin *tool.Admin, topics []kmsg.
 		}
 		a.growth = append(a.growth, client.NewPartitions{Topic: *t.Topic, Total: total})
 	}
-	return admin.ValidateOnly().IncreasePartitions(c.Context, a.growth...)
+	return admin.ValidateOnly().CreatePartitions(c.Context, a.growth...)
 }
 
 func (a *alteration) planConfigs(c *short.Call, admin *tool.Admin, topics []kmsg.MetadataResponseTopic, changed edits) error {
@@ -136,7 +136,7 @@ func (a *alteration) planConfigs(c *short.Call, admin *tool.Admin, topics []kmsg
 			a.losses = append(a.losses, name+": "+loss)
 		}
 	}
-	return withSuggestion(admin.ValidateOnly().AlterConfigsOf(c.Context, a.configs), changed, current[*topics[0].Topic])
+	return withSuggestion(admin.ValidateOnly().AlterConfigs(c.Context, a.configs), changed, current[*topics[0].Topic])
 }
 
 // withSuggestion names the key that a mistyped one stands for.
@@ -158,7 +158,7 @@ func (a *alteration) apply(c *short.Call, admin *tool.Admin, names []string) err
 	var configsErr error
 	if len(a.configs) > 0 {
 		status = "altered"
-		configsErr = admin.AlterConfigsOf(c.Context, a.configs)
+		configsErr = admin.AlterConfigs(c.Context, a.configs)
 	}
 	a.results.AddSucceeded(kmsg.ConfigResourceTypeTopic.String(), names, configsErr, status)
 	growth := slices.DeleteFunc(a.growth, func(g client.NewPartitions) bool { return a.results[g.Topic] == "" })
@@ -172,7 +172,7 @@ func (a *alteration) apply(c *short.Call, admin *tool.Admin, names []string) err
 			a.results[g.Topic] = "partly-altered" // until it has its partitions too
 		}
 	}
-	growthErr := admin.IncreasePartitions(c.Context, growth...)
+	growthErr := admin.CreatePartitions(c.Context, growth...)
 	grown := a.results.AddSucceeded("topic", growing, growthErr, "altered")
 	adminops.AwaitPartitions(c.Context, admin.Conn, admin.Conn.Metadata, grown, func(count int) bool { return count >= int(growth[0].Total) })
 	return errors.Join(configsErr, growthErr)

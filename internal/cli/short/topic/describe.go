@@ -80,7 +80,7 @@ func describeConfigs(ctx context.Context, admin *tool.Admin, topics []kmsg.Metad
 	for _, t := range topics {
 		resources = append(resources, client.TopicConfigs(*t.Topic))
 	}
-	described, err := admin.DescribeConfigsOf(ctx, resources...)
+	described, err := admin.DescribeConfigs(ctx, resources...)
 	all := map[string]map[string]setting{}
 	for i, t := range topics {
 		all[*t.Topic] = map[string]setting{}

@@ -104,10 +104,10 @@ func backUpWholeCluster(t *testing.T) (config, dir string) {
 	testwait.NoError(t, "the share group", func() error {
 		return groupadmin.AlterShareOffsets(ctx, s.Conn, "workers", map[client.TopicPartition]int64{{Topic: "orders"}: 2})
 	})
-	check(t, s.Admin.AlterConfigs(ctx, client.GroupConfigs("workers"), client.Set("share.isolation.level", "read_committed")))
+	check(t, s.Admin.AlterConfigs(ctx, client.ConfigChanges{client.GroupConfigs("workers"): {client.Set("share.isolation.level", "read_committed")}}))
 	s.createACLs(topicACL("ALLOW", "bob", "LITERAL", "orders"))
 	check(t, s.Admin.AlterClientQuotas(ctx, client.QuotaChange{Entity: client.QuotaEntity{"user": new("bob")}, Ops: []client.QuotaOp{{Key: "request_percentage", Value: new(900.0)}}}))
-	check(t, s.Admin.AlterConfigs(ctx, client.BrokerConfigs(""), client.Set("message.max.bytes", "5000000")))
+	check(t, s.Admin.AlterConfigs(ctx, client.ConfigChanges{client.BrokerConfigs(""): {client.Set("message.max.bytes", "5000000")}}))
 	testwait.Contains(t, func() string { return fmt.Sprint(s.describeWhole()) }, "read_committed", "1 ACL", "900", "5000000 bytes")
 	s.copyAll()
 	check(t, s.node.Stop())

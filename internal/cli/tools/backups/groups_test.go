@@ -74,12 +74,12 @@ func TestShareGroupsComeBack(t *testing.T) {
 	old.create("table", 1, "cleanup.policy=compact")
 	old.create("dlq.jobs", 1, "errors.deadletterqueue.group.enable=true")
 	old.send(old.producer(nil), "table", "deleted", "a", "b")
-	check(t, old.Admin.AlterConfigs(ctx, client.TopicConfigs("table"), client.Set("cleanup.policy", "compact,delete")))
+	check(t, old.Admin.AlterConfigs(ctx, client.ConfigChanges{client.TopicConfigs("table"): {client.Set("cleanup.policy", "compact,delete")}}))
 	testwait.Until(t, "the deletion", func() bool {
 		_, err := old.Admin.DeleteRecords(ctx, map[client.TopicPartition]int64{{Topic: "table"}: 1})
 		return err == nil
 	})
-	check(t, old.Admin.AlterConfigs(ctx, client.GroupConfigs("workers"), client.Set("errors.deadletterqueue.topic.name", "dlq.jobs")))
+	check(t, old.Admin.AlterConfigs(ctx, client.ConfigChanges{client.GroupConfigs("workers"): {client.Set("errors.deadletterqueue.topic.name", "dlq.jobs")}}))
 	old.setStart("workers", "jobs", 0)
 	old.setStart("ahead", "jobs", 7)
 	old.setStart("ahead", "table", 2)
@@ -232,7 +232,7 @@ func TestAStreamsGroupStartsOnItsRestoredOffsets(t *testing.T) {
 	s := startGroupSite(t)
 	s.run("restore --execute --from "+old.config, 2)
 	s.joinStreams("app", "in")
-	if groups := must(s.Admin.ListGroups(t.Context())); len(groups) != 1 || groups[0].Type != "Streams" {
+	if groups := must(s.Admin.ListGroups(t.Context(), client.GroupFilter{})); len(groups) != 1 || groups[0].Type != "Streams" {
 		t.Errorf("the groups are %+v", groups)
 	}
 	s.wantOffset("app", "in", 3)

@@ -72,7 +72,7 @@ func TestAPlannedPromotionNamesWhatItWaitsFor(t *testing.T) {
 	source.write("orders", "d")
 	source.commit("audit", "orders", 1)
 	source.createKnown("unseen", 1)
-	check(t, source.Admin.AlterConfigs(t.Context(), client.TopicConfigs("orders"), client.Set("retention.ms", "-1")))
+	check(t, source.Admin.AlterConfigs(t.Context(), client.ConfigChanges{client.TopicConfigs("orders"): {client.Set("retention.ms", "-1")}}))
 	source.createACLs(topicACL("ALLOW", "new", "LITERAL", "orders"))
 	reasons := []string{"records of these topics: orders", "offsets of these groups: audit", "stop and leave: billing", "transactions to end: payments-7 in orders",
 		"leaves one behind): unseen", "configurations of these topics: orders", "changed ACLs"}
@@ -344,7 +344,7 @@ func TestAnInterruptedPromotionCanEndAfterItsPointHasExpired(t *testing.T) {
 	w.Close()
 
 	target.promote(source, "--source-lost --execute", 1, "these topics cannot be finished: orders")
-	check(t, target.Admin.AlterConfigs(t.Context(), client.TopicConfigs("orders"), client.Unset(kafka.RestoreInProgressKey), client.Unset(kafka.RestoreFollowsKey)))
+	check(t, target.Admin.AlterConfigs(t.Context(), client.ConfigChanges{client.TopicConfigs("orders"): {client.Unset(kafka.RestoreInProgressKey), client.Unset(kafka.RestoreFollowsKey)}}))
 	testwait.Until(t, "the release", func() bool { return !target.isFollowed("orders") })
 	target.promote(source, "--source-lost --execute", 2, "may lack their last records")
 	target.promote(source, "--source-lost --execute", 2, "It is not repeated")
@@ -355,7 +355,7 @@ func TestPromotedTopicsKeepWhatTheSourcesBrokersHadSet(t *testing.T) {
 	t.Parallel()
 	source := startPlainSite(t, kafkatest.Config("message.max.bytes", "5000000"), kafkatest.Config("log.message.timestamp.type", "LogAppendTime"))
 	target := startPlainSite(t, kafkatest.Config("compression.type", "zstd"))
-	check(t, source.Admin.AlterConfigs(t.Context(), client.BrokerConfigs(""), client.Set("log.cleaner.min.compaction.lag.ms", "7000"), client.Set("log.message.timestamp.after.max.ms", "9000")))
+	check(t, source.Admin.AlterConfigs(t.Context(), client.ConfigChanges{client.BrokerConfigs(""): {client.Set("log.cleaner.min.compaction.lag.ms", "7000"), client.Set("log.message.timestamp.after.max.ms", "9000")}}))
 	effective := func(s *site) string {
 		return fmt.Sprint(must(s.Configs(t.Context(), client.TopicConfigs, []string{"orders"}))["orders"].Effective)
 	}

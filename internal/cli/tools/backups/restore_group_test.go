@@ -47,14 +47,14 @@ func TestADeletedGroupGetsItsLastOffsets(t *testing.T) {
 	s.deleteGroup("audit")
 	check(t, s.Admin.AlterConsumerGroupOffsets(ctx, "billing", client.Offsets{{Topic: "orders"}: {Offset: 2, Metadata: "m"}}))
 	settings := client.GroupConfigs("billing")
-	check(t, s.Admin.AlterConfigs(ctx, settings, client.Set("consumer.session.timeout.ms", "50000"), client.Set("consumer.heartbeat.interval.ms", "6000")))
+	check(t, s.Admin.AlterConfigs(ctx, client.ConfigChanges{settings: {client.Set("consumer.session.timeout.ms", "50000"), client.Set("consumer.heartbeat.interval.ms", "6000")}}))
 	own := func() string {
 		return fmt.Sprint(must(s.Configs(ctx, client.GroupConfigs, []string{"billing"}))["billing"].Own)
 	}
 	testwait.Contains(t, own, "50000")
 	last := s.copyAll()
 	s.deleteGroup("billing")
-	check(t, s.Admin.AlterConfigs(ctx, settings, client.Unset("consumer.session.timeout.ms"), client.Set("consumer.heartbeat.interval.ms", "7000")))
+	check(t, s.Admin.AlterConfigs(ctx, client.ConfigChanges{settings: {client.Unset("consumer.session.timeout.ms"), client.Set("consumer.heartbeat.interval.ms", "7000")}}))
 	testwait.Contains(t, own, "7000")
 	s.write("orders", "d")
 	newest := s.copyAll()

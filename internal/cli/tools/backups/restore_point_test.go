@@ -384,7 +384,7 @@ func TestAGroupReadsAPartitionThatIsNewerThanTheBackup(t *testing.T) {
 	old.commit("g", "logs", 3)
 	old.run("backup", 0)
 	point := must(journal.Open(t.Context(), journal.Location{Store: old.bucket().Store()})).Newest()
-	check(t, old.Admin.CreatePartitions(t.Context(), "logs", 2))
+	check(t, old.Admin.CreatePartitions(t.Context(), client.NewPartitions{Topic: "logs", Total: 2}))
 	p := old.producer(nil)
 	for range 3 {
 		must(p.SendSync(t.Context(), client.ProducerRecord{Topic: "logs", Partition: new(int32(1)), Value: make([]byte, paddingBytes)}))
@@ -411,7 +411,7 @@ func TestARecordWithoutAKeyIsRestored(t *testing.T) {
 	old := startSite(t)
 	old.create("table", 1)
 	must(old.producer(nil).SendSync(t.Context(), client.ProducerRecord{Topic: "table", Value: []byte("v")}))
-	check(t, old.Admin.AlterConfigs(t.Context(), client.TopicConfigs("table"), client.Set("cleanup.policy", "compact")))
+	check(t, old.Admin.AlterConfigs(t.Context(), client.ConfigChanges{client.TopicConfigs("table"): {client.Set("cleanup.policy", "compact")}}))
 	testwait.Until(t, "the policy", func() bool { return old.configOf("table")["cleanup.policy"] == "compact" })
 	old.write("table", "a")
 	old.run("backup", 0)
@@ -430,7 +430,7 @@ func TestClusterDefaultsComeBack(t *testing.T) {
 	cluster := client.BrokerConfigs("")
 	defaults := func(s *site) map[string]string {
 		values := map[string]string{}
-		for _, e := range must(s.Admin.DescribeConfigs(t.Context(), cluster)) {
+		for _, e := range must(s.Admin.DescribeConfigs(t.Context(), cluster))[cluster] {
 			values[e.Name] = e.Value
 		}
 		return values
@@ -438,12 +438,11 @@ func TestClusterDefaultsComeBack(t *testing.T) {
 	old := startPlainSite(t)
 	old.create("orders", 1)
 	old.write("orders", "a")
-	check(t, old.Admin.AlterConfigs(t.Context(), cluster, client.Set("min.insync.replicas", "2"), client.Set("message.max.bytes", "5000000"),
-		client.Set("log.cleaner.threads", "2"), client.Set("max.connections.per.ip.overrides", "127.0.0.9:5")))
+	check(t, old.Admin.AlterConfigs(t.Context(), client.ConfigChanges{cluster: {client.Set("min.insync.replicas", "2"), client.Set("message.max.bytes", "5000000"), client.Set("log.cleaner.threads", "2"), client.Set("max.connections.per.ip.overrides", "127.0.0.9:5")}}))
 	testwait.Until(t, "the defaults", func() bool { return defaults(old)["message.max.bytes"] != "" })
 	old.copyAll()
 	s := startPlainSite(t)
-	check(t, s.Admin.AlterConfigs(t.Context(), cluster, client.Set("log.cleaner.threads", "1")))
+	check(t, s.Admin.AlterConfigs(t.Context(), client.ConfigChanges{cluster: {client.Set("log.cleaner.threads", "1")}}))
 	testwait.Until(t, "the default", func() bool { return defaults(s)["log.cleaner.threads"] != "" })
 	s.restore(old, "--execute", 0, "message.max.bytes=5000000 is restored", "log.cleaner.threads=2 is not restored, because the target has set 1",
 		"127.0.0.9:5 is not restored, because it is tied to the old machines")

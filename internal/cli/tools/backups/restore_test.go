@@ -65,7 +65,7 @@ func TestALostClusterComesBack(t *testing.T) {
 	acl := topicACL("DENY", "eve", "PREFIXED", "ord")
 	old.createACLs(acl)
 	check(t, old.Admin.AlterClientQuotas(ctx, client.QuotaChange{Entity: client.QuotaEntity{"user": nil}, Ops: []client.QuotaOp{{Key: "request_percentage", Value: new(900.0)}}}))
-	check(t, old.Admin.AlterConfigs(ctx, client.GroupConfigs("idle"), client.Set("consumer.session.timeout.ms", "50000")))
+	check(t, old.Admin.AlterConfigs(ctx, client.ConfigChanges{client.GroupConfigs("idle"): {client.Set("consumer.session.timeout.ms", "50000")}}))
 	check(t, old.Admin.AlterUserSCRAMCredentials(ctx, client.SetSCRAMPassword("alice", client.SCRAMCredential{Mechanism: "SCRAM-SHA-256", Iterations: 4096}, "secret")))
 	testwait.Until(t, "the user", func() bool { return len(must(old.Admin.DescribeUserSCRAMCredentials(ctx))) == 1 })
 	old.run("backup", 0, "generation 1", "Not protected: the records of clicks")

@@ -96,8 +96,8 @@ func TestAStandbyFollowsTopicsAndIsPromotedAfterADisaster(t *testing.T) {
 
 	source.write("orders", "d")
 	must(source.Admin.DeleteRecords(t.Context(), map[client.TopicPartition]int64{{Topic: "orders"}: 1}))
-	check(t, source.Admin.CreatePartitions(t.Context(), "orders", 3))
-	check(t, source.Admin.AlterConfigs(t.Context(), client.TopicConfigs("orders"), client.Set("retention.ms", "172800000"), client.Unset("max.message.bytes")))
+	check(t, source.Admin.CreatePartitions(t.Context(), client.NewPartitions{Topic: "orders", Total: 3}))
+	check(t, source.Admin.AlterConfigs(t.Context(), client.ConfigChanges{client.TopicConfigs("orders"): {client.Set("retention.ms", "172800000"), client.Unset("max.message.bytes")}}))
 	source.createKnown("later", 1)
 	source.write("later", "x")
 	source.commit("billing", "orders", 2)

@@ -105,7 +105,7 @@ func TestVerifyRemoteFindsAGap(t *testing.T) {
 	t.Parallel()
 	s := startSite(t, testnode.Retention())
 	lost := s.fill("logs")[1]
-	check(t, s.Admin.AlterConfigs(t.Context(), client.TopicConfigs("logs"), client.Set("local.retention.bytes", "1")))
+	check(t, s.Admin.AlterConfigs(t.Context(), client.ConfigChanges{client.TopicConfigs("logs"): {client.Set("local.retention.bytes", "1")}}))
 	testwait.Until(t, "the local deletions", func() bool {
 		return must(s.Positions(t.Context(), []kafka.TopicIDPartition{lost.Partition}))[lost.Partition].LocalStart >= 4
 	})

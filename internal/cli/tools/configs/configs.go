@@ -179,13 +179,14 @@ func checkNode(a *tool.Admin, e entity) error {
 
 // checkLoggers rejects loggers that the broker does not have.
 func checkLoggers(a *tool.Admin, e entity, ops []configOp) error {
-	loggers, err := a.DescribeConfigs(a.IO.Context, e.kind.named(e.name))
+	resource := e.kind.named(e.name)
+	described, err := a.DescribeConfigs(a.IO.Context, resource)
 	if err != nil {
 		return err
 	}
 	var unknown []string
 	for _, op := range ops {
-		if !slices.ContainsFunc(loggers, func(l client.ConfigEntry) bool { return l.Name == op.key }) {
+		if !slices.ContainsFunc(described[resource], func(l client.ConfigEntry) bool { return l.Name == op.key }) {
 			unknown = append(unknown, op.key)
 		}
 	}
@@ -203,5 +204,5 @@ func alter(a *tool.Admin, resource client.ConfigResource, ops []configOp) error 
 			changes[i] = client.Set(op.key, *op.value)
 		}
 	}
-	return a.AlterConfigs(a.IO.Context, resource, changes...)
+	return a.AlterConfigs(a.IO.Context, client.ConfigChanges{resource: changes})
 }

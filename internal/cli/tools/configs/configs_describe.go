@@ -35,7 +35,7 @@ func describeEntities(a *tool.Admin, e entity, all, asJSON bool) error {
 		if name == "" {
 			own = "DYNAMIC_DEFAULT_BROKER_CONFIG"
 		}
-		rows = slices.DeleteFunc(rows, func(r client.ConfigDescription) bool { return !all && sourceName(r.Source) != own })
+		rows = slices.DeleteFunc(rows, func(r client.ConfigEntry) bool { return !all && sourceName(r.Source) != own })
 		if asJSON {
 			out = append(out, entityInJSON(e.kind.plural, name, rows))
 		} else {
@@ -70,16 +70,16 @@ func selectedNames(a *tool.Admin, e entity, all bool) ([]string, error) {
 
 // describe returns the configurations of entities, each sorted by key, also if some failed.
 // It skips topics that have been deleted since they were listed.
-func describe(a *tool.Admin, kind entityKind, names []string) (map[string][]client.ConfigDescription, error) {
+func describe(a *tool.Admin, kind entityKind, names []string) (map[string][]client.ConfigEntry, error) {
 	resources := make([]client.ConfigResource, len(names))
 	for i, name := range names {
 		resources[i] = kind.named(name)
 	}
-	described, err := a.DescribeConfigsOf(a.IO.Context, resources...)
-	byName := map[string][]client.ConfigDescription{}
+	described, err := a.DescribeConfigs(a.IO.Context, resources...)
+	byName := map[string][]client.ConfigEntry{}
 	for i, name := range names {
 		if rows, ok := described[resources[i]]; ok {
-			slices.SortFunc(rows, func(x, y client.ConfigDescription) int { return strings.Compare(x.Name, y.Name) })
+			slices.SortFunc(rows, func(x, y client.ConfigEntry) int { return strings.Compare(x.Name, y.Name) })
 			byName[name] = rows
 		}
 	}
@@ -94,7 +94,7 @@ func sourceName(source string) string {
 	return source
 }
 
-func printEntity(o tool.IO, kind entityKind, name string, rows []client.ConfigDescription, all bool) {
+func printEntity(o tool.IO, kind entityKind, name string, rows []client.ConfigEntry, all bool) {
 	switch {
 	case name == "":
 		o.Printf("Default configs for %s in the cluster are:\n", kind.plural)
@@ -112,7 +112,7 @@ func printEntity(o tool.IO, kind entityKind, name string, rows []client.ConfigDe
 	}
 }
 
-func valueOf(c client.ConfigDescription) *string {
+func valueOf(c client.ConfigEntry) *string {
 	if c.Null {
 		return nil
 	}

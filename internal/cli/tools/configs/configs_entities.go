@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/client"
 	"barnabas/internal/base/java"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/protocol/adminconn"
@@ -39,7 +40,7 @@ func entityNames(a *tool.Admin, kind entityKind) ([]string, error) {
 		}
 	}
 	if kind.resource == kmsg.ConfigResourceTypeGroupConfig {
-		groups, err := a.ListGroups(ctx)
+		groups, err := a.ListGroups(ctx, client.GroupFilter{})
 		if err != nil {
 			return nil, err
 		}

@@ -27,7 +27,7 @@ type synonymJSON struct {
 	Source string  `json:"source"`
 }
 
-func entityInJSON(kind, name string, rows []client.ConfigDescription) entityJSON {
+func entityInJSON(kind, name string, rows []client.ConfigEntry) entityJSON {
 	out := entityJSON{Type: kind, Name: ptr.OrNil(name), Configs: []configJSON{}}
 	for _, r := range rows {
 		c := configJSON{Name: r.Name, Value: valueOf(r), Source: sourceName(r.Source), Sensitive: r.Sensitive, ReadOnly: r.ReadOnly, Synonyms: []synonymJSON{}}

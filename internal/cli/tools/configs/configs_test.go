@@ -66,9 +66,9 @@ func TestMistakesOnTheCommandLineOfConfigs(t *testing.T) {
 
 func TestConfigurationsInJSON(t *testing.T) {
 	value := "7"
-	rows := []client.ConfigDescription{
-		{ConfigEntry: client.ConfigEntry{Name: "a", Value: value, Source: "STATIC_BROKER_CONFIG", ReadOnly: true}, Synonyms: []client.ConfigSynonym{{Name: "b", Value: &value, Source: "DEFAULT_CONFIG"}}},
-		{ConfigEntry: client.ConfigEntry{Name: "p", Sensitive: true}, Null: true}}
+	rows := []client.ConfigEntry{
+		{Name: "a", Value: value, Source: "STATIC_BROKER_CONFIG", ReadOnly: true, Synonyms: []client.ConfigSynonym{{Name: "b", Value: &value, Source: "DEFAULT_CONFIG"}}},
+		{Name: "p", Sensitive: true, Null: true}}
 	got, err := json.Marshal(entityInJSON("brokers", "", rows))
 	want := `{"entityType":"brokers","entityName":null,"configs":[{"name":"a","value":"7","source":"STATIC_BROKER_CONFIG","sensitive":false,"readOnly":true,` +
 		`"synonyms":[{"name":"b","value":"7","source":"DEFAULT_CONFIG"}]},{"name":"p","value":null,"source":"","sensitive":true,"readOnly":false,"synonyms":[]}]}`

@@ -112,7 +112,7 @@ func TestAReaderOfOnePartitionCommitsOnlyOnRequest(t *testing.T) {
 	mustProduce(t, node, "--topic t", "a\n")
 	for want, line := range []string{"", "--command-property enable.auto.commit=true"} {
 		mustConsume(t, node, "--topic t --partition 0 --from-beginning --max-messages 1 "+line)
-		if groups, err := admin.ListGroups(t.Context()); err != nil || len(groups) != want {
+		if groups, err := admin.ListGroups(t.Context(), client.GroupFilter{}); err != nil || len(groups) != want {
 			t.Errorf("%s: %v, %v", line, groups, err)
 		}
 	}

@@ -22,7 +22,7 @@ var consumerGroupStates = []string{"Stable", "Assigning", "Reconciling", "Prepar
 
 // listGroups returns groups in the order in which Apache Kafka's admin client keeps them.
 func listGroups(admin *tool.Admin, filter client.GroupFilter) ([]client.GroupListing, error) {
-	groups, err := admin.ListGroupsMatching(admin.IO.Context, filter)
+	groups, err := admin.ListGroups(admin.IO.Context, filter)
 	hash := func(g client.GroupListing) int32 { return java.StringHash(g.GroupID) }
 	return tool.AsInHashMap(groups, hash, tool.SmallestTable), tool.ClientError(err)
 }

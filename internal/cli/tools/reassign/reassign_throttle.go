@@ -101,12 +101,12 @@ func (t *reassignTool) clearThrottles(topics []string, brokers []int32) error {
 	return t.alterConfigs(changes)
 }
 
-type configChanges = map[client.ConfigResource][]client.ConfigChange
+type configChanges = client.ConfigChanges
 
 // alterConfigs changes all resources that it can, so that a deleted topic does not leave the
 // others throttled.
 func (t *reassignTool) alterConfigs(changes configChanges) error {
-	if err := t.admin.AlterConfigsOf(t.ctx, changes); err != nil {
+	if err := t.admin.AlterConfigs(t.ctx, changes); err != nil {
 		return &tool.ExecutionError{Err: tool.ClientError(err)}
 	}
 	return nil

@@ -96,7 +96,7 @@ func (pool pairs) take(t *testing.T, assignments ...[]int32) *pair {
 	must(t, p.admin.DeleteTopics(ctx, p.topics...))
 	p.topics = nil
 	for _, id := range pairIDs {
-		must(t, p.admin.AlterConfigs(ctx, client.BrokerConfigs(fmt.Sprint(id)), client.Unset(balance.LeaderRateKey), client.Unset(balance.FollowerRateKey)))
+		must(t, p.admin.AlterConfigs(ctx, client.ConfigChanges{client.BrokerConfigs(fmt.Sprint(id)): {client.Unset(balance.LeaderRateKey), client.Unset(balance.FollowerRateKey)}}))
 	}
 	p.runs++
 	for i, replicas := range assignments {

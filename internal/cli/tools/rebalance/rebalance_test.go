@@ -89,7 +89,7 @@ func (c *testCluster) awaitState(what string, condition func(*balance.State) boo
 func (c *testCluster) awaitMetadata(brokers ...int32) {
 	mark := fmt.Sprint(time.Now().UnixNano())
 	testwait.Until(c.t, "a change", func() bool {
-		return c.admin.AlterConfigs(c.t.Context(), client.TopicConfigs("t"), client.Set("retention.bytes", mark)) == nil
+		return c.admin.AlterConfigs(c.t.Context(), client.ConfigChanges{client.TopicConfigs("t"): {client.Set("retention.bytes", mark)}}) == nil
 	})
 	for _, id := range brokers {
 		testwait.Until(c.t, "metadata", func() bool {
@@ -141,7 +141,7 @@ func (c *testCluster) expectLoads(want map[int32][2]int) {
 
 func (c *testCluster) throttles() (set []string) {
 	c.awaitMetadata(1, 2, 3)
-	described, err := c.admin.DescribeConfigsOf(c.t.Context(), client.TopicConfigs("t"), client.BrokerConfigs("1"), client.BrokerConfigs("2"), client.BrokerConfigs("3"))
+	described, err := c.admin.DescribeConfigs(c.t.Context(), client.TopicConfigs("t"), client.BrokerConfigs("1"), client.BrokerConfigs("2"), client.BrokerConfigs("3"))
 	must(c.t, err)
 	for resource, entries := range described {
 		for _, e := range entries {
@@ -187,8 +187,8 @@ func TestRebalanceNeedsConsent(t *testing.T) {
 
 func TestDrainResumesAfterAFailoverAndLeavesOtherThrottles(t *testing.T) {
 	c := startCluster(t)
-	must(t, c.admin.AlterConfigs(t.Context(), client.TopicConfigs("t"), client.Set(balance.FollowerReplicasKey, "0:1,5:3")))
-	must(t, c.admin.AlterConfigs(t.Context(), client.BrokerConfigs("2"), client.Set(balance.LeaderRateKey, "900000000")))
+	must(t, c.admin.AlterConfigs(t.Context(), client.ConfigChanges{client.TopicConfigs("t"): {client.Set(balance.FollowerReplicasKey, "0:1,5:3")}}))
+	must(t, c.admin.AlterConfigs(t.Context(), client.ConfigChanges{client.BrokerConfigs("2"): {client.Set(balance.LeaderRateKey, "900000000")}}))
 	foreign := c.throttles()
 	c.interrupt("drain 1")
 	if during := strings.Join(c.throttles(), "\n"); !strings.Contains(during, "3 "+balance.FollowerRateKey+"=1073") || !strings.Contains(during, "0:1,5:3,00:3") {

@@ -46,8 +46,7 @@ func TestNoToolDeletesACopyThatMinInSyncReplicasNeeds(t *testing.T) {
 	c.connect()
 	c.createTopic(1)
 	c.awaitFirst([]int32{1, 2, 3, 4, 5}, []int32{1, 2}, []int32{1, 2})
-	must(t, c.admin.AlterConfigs(ctx, client.TopicConfigs("t"), client.Set("min.insync.replicas", "2"),
-		client.Set(balance.FollowerReplicasKey, "00:3"))) // the mark of a move that rebalance started
+	must(t, c.admin.AlterConfigs(ctx, client.ConfigChanges{client.TopicConfigs("t"): {client.Set("min.insync.replicas", "2"), client.Set(balance.FollowerReplicasKey, "00:3")}})) // the mark of a move that rebalance started
 	must(t, c.Node(4).Stop())
 	must(t, c.admin.AlterPartitionReassignments(ctx, map[client.TopicPartition][]int32{{Topic: "t"}: {1, 3, 4}}, client.ReassignmentOptions{}))
 	c.awaitFirst([]int32{1}, []int32{1, 2, 3, 4}, []int32{1, 2, 3})

@@ -298,7 +298,7 @@ func (t topicsTool) alter() error {
 			changes[i].Assignments = all[min(len(all), len(current[name].Partitions)):]
 		}
 	}
-	err = t.admin.IncreasePartitions(t.ctx, changes...)
+	err = t.admin.CreatePartitions(t.ctx, changes...)
 	t.reportPartialGrowth(changes, err)
 	return err
 }

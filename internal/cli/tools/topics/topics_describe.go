@@ -18,7 +18,7 @@ type describedTopic struct {
 	name       string
 	id         kafka.UUID
 	partitions []describedPartition
-	configs    []client.ConfigDescription // those that are not defaults, in Apache Kafka's order
+	configs    []client.ConfigEntry // those that are not defaults, in Apache Kafka's order
 	minISR     int
 }
 
@@ -96,7 +96,7 @@ func (t topicsTool) describeTopics(names []string) ([]*describedTopic, error) {
 	for name := range described {
 		resources = append(resources, client.TopicConfigs(name))
 	}
-	configs, err := t.admin.DescribeConfigsOf(t.ctx, resources...)
+	configs, err := t.admin.DescribeConfigs(t.ctx, resources...)
 	if err := tool.IgnoreUnknownTopics(err); err != nil {
 		return nil, err
 	}
@@ -109,14 +109,14 @@ func (t topicsTool) describeTopics(names []string) ([]*describedTopic, error) {
 	return topics, nil
 }
 
-func newDescribedTopic(topic client.TopicDescription, configs []client.ConfigDescription) *describedTopic {
+func newDescribedTopic(topic client.TopicDescription, configs []client.ConfigEntry) *describedTopic {
 	d := &describedTopic{name: topic.Name, id: topic.ID}
 	for _, p := range topic.Partitions {
 		eligible, known := topic.Eligible[p.Partition]
 		d.partitions = append(d.partitions, describedPartition{partition: p.Partition, leader: p.Leader, replicas: p.Replicas,
 			isr: p.InSync, elr: eligible.Replicas, lastKnownELR: eligible.LastKnown, knowsELR: known})
 	}
-	nameHash := func(c client.ConfigDescription) int32 { return java.StringHash(c.Name) }
+	nameHash := func(c client.ConfigEntry) int32 { return java.StringHash(c.Name) }
 	for _, c := range tool.AsInHashMap(configs, nameHash, tool.SmallestTable) {
 		if !c.Default {
 			d.configs = append(d.configs, c)

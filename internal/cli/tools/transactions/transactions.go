@@ -168,7 +168,7 @@ func (t *transactionTool) list(ctx context.Context) error {
 	if ms := t.number("--duration-filter", -1); ms >= 0 {
 		filter.LongerThan = new(time.Duration(min(ms, math.MaxInt64/int64(time.Millisecond))) * time.Millisecond)
 	}
-	listed, err := t.admin.ListTransactionsMatching(ctx, filter)
+	listed, err := t.admin.ListTransactions(ctx, filter)
 	if err != nil {
 		return failedTo(err, "list transactions")
 	}

@@ -113,7 +113,7 @@ func (r *shareReceiver) setResetStrategy(o tool.IO, target tool.Target, group st
 		return err
 	}
 	defer admin.Done()
-	if err := admin.AlterConfigs(o.Context, client.GroupConfigs(group), client.Set("share.auto.offset.reset", r.reset)); err != nil {
+	if err := admin.AlterConfigs(o.Context, client.ConfigChanges{client.GroupConfigs(group): {client.Set("share.auto.offset.reset", r.reset)}}); err != nil {
 		return tool.ClientError(err)
 	}
 	r.log.print(resetStrategyEvent{eventHead: head("offset_reset_strategy_set"), Strategy: r.reset})

@@ -70,7 +70,7 @@ func TestGroupsWhyNamesTheRecordThatComesBack(t *testing.T) {
 	admin, err := client.NewAdmin(client.Properties{"bootstrap.servers": cluster.Addr()})
 	must(err)
 	t.Cleanup(func() { _ = admin.Close() })
-	must(admin.AlterConfigs(ctx, client.GroupConfigs("workers"), client.Set("errors.deadletterqueue.topic.name", "dlq.typo")))
+	must(admin.AlterConfigs(ctx, client.ConfigChanges{client.GroupConfigs("workers"): {client.Set("errors.deadletterqueue.topic.name", "dlq.typo")}}))
 	produce(t, cluster.Addr(), "jobs")
 	must(testwait.Receive(t, "a record", polled)[0].Reject())
 	awaitReport("Records archived without a dead letter in dlq.typo: 1.")

@@ -78,7 +78,7 @@ func (c *checkpointConnector) Plan(ctx context.Context, maxTasks int) (connect.P
 
 // discover returns the selected consumer groups that have an offset in a selected topic, sorted.
 func (c *checkpointConnector) discover(ctx context.Context, source *client.Admin) (groups []string, err error) {
-	listed, err := source.ListGroups(ctx)
+	listed, err := source.ListGroups(ctx, client.GroupFilter{})
 	if err != nil {
 		return nil, err
 	}

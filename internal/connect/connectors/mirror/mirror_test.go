@@ -15,9 +15,10 @@ import (
 
 func (s *site) ownConfigs(topic string) func() string {
 	return func() string {
-		entries, _ := s.admin.DescribeConfigs(s.t.Context(), client.TopicConfigs(topic))
+		resource := client.TopicConfigs(topic)
+		described, _ := s.admin.DescribeConfigs(s.t.Context(), resource)
 		var own []string
-		for _, e := range entries {
+		for _, e := range described[resource] {
 			if e.Source == "DYNAMIC_TOPIC_CONFIG" {
 				own = append(own, e.Name+"="+e.Value)
 			}
@@ -32,7 +33,7 @@ func TestTopicsAreMirroredAsTheyChange(t *testing.T) {
 	ctx := t.Context()
 	a := newSite(t, kafkatest.Topic("orders", 2), kafkatest.Topic("private", 1))
 	b := newSite(t)
-	must(t, a.admin.AlterConfigs(ctx, client.TopicConfigs("orders"), client.Set("retention.ms", "-1"), client.Set("unclean.leader.election.enable", "true")))
+	must(t, a.admin.AlterConfigs(ctx, client.ConfigChanges{client.TopicConfigs("orders"): {client.Set("retention.ms", "-1"), client.Set("unclean.leader.election.enable", "true")}}))
 	sent := client.ProducerRecord{Topic: "orders", Partition: new(int32(1)), Key: []byte{}, Timestamp: time.UnixMilli(1700000000123),
 		Headers: []client.Header{{Key: "h", Value: []byte{0, 255}}, {Key: "h"}, {Key: "empty", Value: []byte{}}}}
 	_, err := a.producer.SendSync(ctx, sent)
@@ -48,9 +49,9 @@ func TestTopicsAreMirroredAsTheyChange(t *testing.T) {
 	})
 	testwait.Equal(t, "the topic's configuration", "retention.ms=-1", b.ownConfigs("A.orders"))
 
-	must(t, a.admin.AlterConfigs(ctx, client.TopicConfigs("orders"), client.Unset("retention.ms"), client.Set("segment.ms", "99999")))
+	must(t, a.admin.AlterConfigs(ctx, client.ConfigChanges{client.TopicConfigs("orders"): {client.Unset("retention.ms"), client.Set("segment.ms", "99999")}}))
 	testwait.Equal(t, "the topic's configuration", "segment.ms=99999", b.ownConfigs("A.orders"))
-	must(t, a.admin.CreatePartitions(ctx, "orders", 3))
+	must(t, a.admin.CreatePartitions(ctx, client.NewPartitions{Topic: "orders", Total: 3}))
 	must(t, a.admin.CreateTopics(ctx, client.NewTopic{Name: "new-1"}))
 	a.write("orders", 2, "c")
 	a.write("new-1", 0, "d")

@@ -68,7 +68,7 @@ func (c *sourceConnector) createRemoteTopics(ctx context.Context, source, target
 	if len(grown) == 0 {
 		return nil
 	}
-	return c.target.wrap(target.IncreasePartitions(ctx, grown...))
+	return c.target.wrap(target.CreatePartitions(ctx, grown...))
 }
 
 // topicConfig is what a remote topic is to have, and what it is to take from its own cluster.
@@ -78,12 +78,12 @@ type topicConfig struct {
 }
 
 // describeConfigs leaves out the topics that do not exist.
-func describeConfigs(ctx context.Context, admin *client.Admin, topics []string) (map[client.ConfigResource][]client.ConfigDescription, error) {
+func describeConfigs(ctx context.Context, admin *client.Admin, topics []string) (map[client.ConfigResource][]client.ConfigEntry, error) {
 	var resources []client.ConfigResource
 	for _, topic := range topics {
 		resources = append(resources, client.TopicConfigs(topic))
 	}
-	described, err := admin.DescribeConfigsOf(ctx, resources...)
+	described, err := admin.DescribeConfigs(ctx, resources...)
 	return described, without(err, client.ErrUnknownTopic)
 }
 
@@ -117,7 +117,7 @@ func (c *sourceConnector) copiedConfigs(ctx context.Context, source *client.Admi
 }
 
 // changesFrom returns what turns a remote topic's present configuration into this one.
-func (t topicConfig) changesFrom(present []client.ConfigDescription) (changes []client.ConfigChange) {
+func (t topicConfig) changesFrom(present []client.ConfigEntry) (changes []client.ConfigChange) {
 	own := map[string]string{}
 	for _, e := range present {
 		if e.Source == "DYNAMIC_TOPIC_CONFIG" {
@@ -158,7 +158,7 @@ func (c *sourceConnector) copyConfigs(ctx context.Context) error {
 		if err != nil {
 			return c.target.wrap(err)
 		}
-		all := map[client.ConfigResource][]client.ConfigChange{}
+		all := client.ConfigChanges{}
 		for topic, config := range configs {
 			resource := client.TopicConfigs(c.remote(topic))
 			if changes := config.changesFrom(present[resource]); len(changes) > 0 && present[resource] != nil {
@@ -168,6 +168,6 @@ func (c *sourceConnector) copyConfigs(ctx context.Context) error {
 		if len(all) == 0 {
 			return nil
 		}
-		return c.target.wrap(target.AlterConfigsOf(ctx, all))
+		return c.target.wrap(target.AlterConfigs(ctx, all))
 	})
 }

@@ -87,12 +87,13 @@ func (w *worker) checkTopics(ctx context.Context, admin *client.Admin) error {
 }
 
 func (w *worker) checkCompaction(ctx context.Context, admin *client.Admin, topic, prefix string) error {
-	entries, err := admin.DescribeConfigs(ctx, client.TopicConfigs(topic))
+	resource := client.TopicConfigs(topic)
+	described, err := admin.DescribeConfigs(ctx, resource)
 	if errors.Is(err, client.ErrTopicAuthorization) || errors.Is(err, client.ErrClusterAuthorization) {
 		w.Log.Warn("not authorized to check that an internal topic is compacted", "topic", topic)
 		return nil
 	}
-	for _, entry := range entries {
+	for _, entry := range described[resource] {
 		if entry.Name == "cleanup.policy" && entry.Value != "compact" {
 			return fmt.Errorf("topic %s (%stopic) has cleanup.policy=%s, so retention would delete the state of connectors; set it to compact", topic, prefix, entry.Value)
 		}

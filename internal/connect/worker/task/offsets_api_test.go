@@ -143,8 +143,9 @@ func TestOwnOffsetsTopicDecidesACommitButNotADeletion(t *testing.T) {
 			t.Errorf("the offsets in the two topics are %q", got)
 		}
 		must(t, w.runner.withAdmin(w.connection(), func(admin *client.Admin) error {
-			entries, err := admin.DescribeConfigs(t.Context(), client.TopicConfigs("own"))
-			if !slices.ContainsFunc(entries, func(e client.ConfigEntry) bool { return e.Name == "cleanup.policy" && e.Value == "compact" }) {
+			resource := client.TopicConfigs("own")
+			described, err := admin.DescribeConfigs(t.Context(), resource)
+			if !slices.ContainsFunc(described[resource], func(e client.ConfigEntry) bool { return e.Name == "cleanup.policy" && e.Value == "compact" }) {
 				t.Error("the connector's offsets topic is not compacted")
 			}
 			return err

@@ -49,16 +49,17 @@ func (s *source) readRetention(topic string) (millis int64) {
 	millis = defaultRetention.Milliseconds()
 	ctx, cancel := context.WithTimeout(s.ctx, retentionWait)
 	defer cancel()
-	var entries []client.ConfigEntry
+	resource := client.TopicConfigs(topic)
+	var described map[client.ConfigResource][]client.ConfigEntry
 	r := s.owner.runner
 	err := r.withAdmin(r.adminProperties(&s.Settings), func(admin *client.Admin) (err error) {
-		entries, err = admin.DescribeConfigs(ctx, client.TopicConfigs(topic))
+		described, err = admin.DescribeConfigs(ctx, resource)
 		return err
 	})
 	if err != nil {
 		s.WarnOnce("the retention of a topic cannot be read, so old timestamps are compared with the default of seven days", "topic", topic, "error", err)
 	}
-	for _, entry := range entries {
+	for _, entry := range described[resource] {
 		if entry.Name == "cleanup.policy" && !strings.Contains(entry.Value, "delete") {
 			return -1
 		}

@@ -23,7 +23,7 @@ type Setting struct {
 
 // Settings returns the configuration of a resource, sorted by name.
 func (s *Session) Settings(ctx context.Context, of client.ConfigResource) ([]Setting, error) {
-	described, err := s.Admin.DescribeConfigsOf(ctx, of)
+	described, err := s.Admin.DescribeConfigs(ctx, of)
 	if err != nil {
 		return nil, err
 	}

@@ -146,10 +146,11 @@ type groupReader struct {
 func (gr groupReader) snapshot(ctx context.Context) (snapshot, error) {
 	limited, cancel := context.WithTimeout(ctx, 2*stepTimeout)
 	defer cancel()
-	listed, err := gr.admin.ListGroups(limited)
+	listed, err := gr.admin.ListGroups(limited, client.GroupFilter{})
 	if err != nil && len(listed) == 0 {
 		return snapshot{}, err
 	}
+	slices.SortFunc(listed, func(a, b client.GroupListing) int { return cmp.Compare(a.GroupID, b.GroupID) })
 	all := snapshot{rows: make([]Row, len(listed)), warning: adminops.ErrorOtherThan(err)}
 	for i, g := range listed {
 		all.rows[i] = Row{ID: g.GroupID, Type: cmp.Or(g.Type, "Classic"), Protocol: g.Protocol, State: g.State, Topics: []string{}}

@@ -46,7 +46,7 @@ func importWithGap(t *testing.T, addr string, end kafka.Offset) {
 	check(t, target.Append(t.Context(), partition, batch))
 	check(t, target.RaiseEnd(t.Context(), partition, end))
 	check(t, target.Flush(t.Context()))
-	check(t, admin.AlterConfigs(t.Context(), client.TopicConfigs("t"), client.Unset(kafka.RestoreInProgressKey)))
+	check(t, admin.AlterConfigs(t.Context(), client.ConfigChanges{client.TopicConfigs("t"): {client.Unset(kafka.RestoreInProgressKey)}}))
 }
 
 func TestNewestMessagesAreFoundBeforeTheGapOfARestore(t *testing.T) {

@@ -53,7 +53,7 @@ func grow(r *backend.Request, g growth) (any, error) {
 	if err := adminops.CheckGrowable(t); err != nil {
 		return nil, err
 	}
-	err = r.Admin.CreatePartitions(r.Context(), name, int(g.Total))
+	err = r.Admin.CreatePartitions(r.Context(), client.NewPartitions{Topic: name, Total: g.Total})
 	if err == nil {
 		awaitPartitions(r, name, func(n int) bool { return n >= int(g.Total) })
 	}
@@ -72,7 +72,7 @@ func configure(r *backend.Request, values map[string]*string) (any, error) {
 	if _, err := r.Topic(r.Context(), r.PathValue("topic")); err != nil {
 		return nil, err
 	}
-	return nil, r.Admin.AlterConfigs(r.Context(), client.TopicConfigs(r.PathValue("topic")), changes...)
+	return nil, r.Admin.AlterConfigs(r.Context(), client.ConfigChanges{client.TopicConfigs(r.PathValue("topic")): changes})
 }
 
 func deleteRecords(r *backend.Request, t kmsg.MetadataResponseTopic) (any, error) {

@@ -47,12 +47,13 @@ type remoteFacts struct {
 func explainRetention(r *backend.Request, t kmsg.MetadataResponseTopic) (any, error) {
 	name := *t.Topic
 	// This also checks the user's permission, which a broker's admin listener does not.
-	entries, err := r.Admin.DescribeConfigs(r.Context(), client.TopicConfigs(name))
+	resource := client.TopicConfigs(name)
+	described, err := r.Admin.DescribeConfigs(r.Context(), resource)
 	if err != nil {
 		return nil, err
 	}
 	values := map[string]string{}
-	for _, entry := range entries {
+	for _, entry := range described[resource] {
 		values[entry.Name] = entry.Value
 	}
 	result := retention{Partitions: []partitionReport{}}

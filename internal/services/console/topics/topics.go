@@ -196,7 +196,7 @@ func collectStats(r *backend.Request, topics ...kmsg.MetadataResponseTopic) (map
 	for i, t := range topics {
 		resources[i] = client.TopicConfigs(*t.Topic)
 	}
-	described, _ := r.Admin.DescribeConfigsOf(r.Context(), resources...) // a user may lack this permission alone
+	described, _ := r.Admin.DescribeConfigs(r.Context(), resources...) // a user may lack this permission alone
 	m := measure(r, topics...)
 	result := map[string]stats{}
 	for i, t := range topics {

@@ -82,7 +82,7 @@ func list(r *backend.Request) (any, error) {
 	if !r.Flag("all") {
 		filter.States = openStates()
 	}
-	listed, err := r.Admin.ListTransactionsMatching(r.Context(), filter)
+	listed, err := r.Admin.ListTransactions(r.Context(), filter)
 	if err != nil {
 		return nil, err
 	}

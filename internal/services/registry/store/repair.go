@@ -26,7 +26,7 @@ func (s *Store) requestRepair() {
 func (s *Store) otherRegistryRuns(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
-	groups, err := s.admin.ListGroupsMatching(ctx, client.GroupFilter{States: []string{"Stable", "PreparingRebalance", "CompletingRebalance"}})
+	groups, err := s.admin.ListGroups(ctx, client.GroupFilter{States: []string{"Stable", "PreparingRebalance", "CompletingRebalance"}})
 	if err != nil {
 		s.config.Log.Debug("could not list the groups", "error", err)
 	}

@@ -81,9 +81,10 @@ func (s *Store) checkTopic(ctx context.Context) error {
 
 // cleanupPolicy returns the topic's policy. A broker that reports none is taken to compact.
 func (s *Store) cleanupPolicy(ctx context.Context) (string, error) {
-	entries, err := s.admin.DescribeConfigs(ctx, client.TopicConfigs(s.config.Topic))
-	if i := slices.IndexFunc(entries, func(e client.ConfigEntry) bool { return e.Name == "cleanup.policy" }); i >= 0 {
-		return entries[i].Value, err
+	resource := client.TopicConfigs(s.config.Topic)
+	described, err := s.admin.DescribeConfigs(ctx, resource)
+	if i := slices.IndexFunc(described[resource], func(e client.ConfigEntry) bool { return e.Name == "cleanup.policy" }); i >= 0 {
+		return described[resource][i].Value, err
 	}
 	return compactPolicy, err
 }

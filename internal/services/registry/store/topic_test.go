@@ -43,11 +43,11 @@ func (t *testTopic) produce(records ...catalog.Record) {
 // setPolicy returns when the broker reports the policy.
 func (t *testTopic) setPolicy(policy string) {
 	topic := client.TopicConfigs(t.config.Topic)
-	check(t.T, t.admin.AlterConfigs(t.Context(), topic, client.Set("cleanup.policy", policy)))
+	check(t.T, t.admin.AlterConfigs(t.Context(), client.ConfigChanges{topic: {client.Set("cleanup.policy", policy)}}))
 	testwait.Until(t.T, "the policy "+policy, func() bool {
-		entries, err := t.admin.DescribeConfigs(t.Context(), topic)
+		described, err := t.admin.DescribeConfigs(t.Context(), topic)
 		check(t.T, err)
-		return slices.ContainsFunc(entries, func(e client.ConfigEntry) bool { return e.Name == "cleanup.policy" && e.Value == policy })
+		return slices.ContainsFunc(described[topic], func(e client.ConfigEntry) bool { return e.Name == "cleanup.policy" && e.Value == policy })
 	})
 }
 

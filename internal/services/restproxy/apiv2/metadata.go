@@ -71,7 +71,7 @@ func (a *API) getTopic(r *httpd.Request) (any, error) {
 		return nil, err
 	}
 	resource := client.TopicConfigs(topic.Name)
-	configs, err := a.Admin.DescribeConfigsOf(r.Context(), resource)
+	configs, err := a.Admin.DescribeConfigs(r.Context(), resource)
 	info := topicInfo{Name: topic.Name, Configs: map[string]*string{}, Partitions: infoOf(topic.Partitions)}
 	for _, c := range configs[resource] {
 		info.Configs[c.Name] = &c.Value

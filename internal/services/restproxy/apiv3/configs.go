@@ -142,7 +142,7 @@ func (c call) describeConfigs(scopes ...scope) (found []configData, err error) {
 	for i, s := range scopes {
 		resources[i] = s.resource
 	}
-	described, err := c.Admin.DescribeConfigsOf(c.Context(), resources...)
+	described, err := c.Admin.DescribeConfigs(c.Context(), resources...)
 	for _, s := range scopes {
 		for _, e := range described[s.resource] {
 			if !c.selects("name", e.Name) {
@@ -193,11 +193,11 @@ func (c call) alterConfigs(s scope, request alterConfigsRequest) error {
 			changes = append(changes, client.Set(change.Name, *change.Value))
 		}
 	}
-	all := map[client.ConfigResource][]client.ConfigChange{s.resource: changes}
+	all := client.ConfigChanges{s.resource: changes}
 	if request.ValidateOnly {
-		return c.Admin.ValidateOnly().AlterConfigsOf(c.Context(), all)
+		return c.Admin.ValidateOnly().AlterConfigs(c.Context(), all)
 	}
-	return c.Admin.AlterConfigsOf(c.Context(), all)
+	return c.Admin.AlterConfigs(c.Context(), all)
 }
 
 func (c call) allBrokerConfigs() ([]configData, error) {

@@ -50,7 +50,7 @@ type assignmentData struct {
 
 // describeGroups describes the consumer groups, or the one that the path names.
 func (c call) describeGroups() (groups []client.GroupDescription, err error) {
-	listed, err := c.Admin.ListGroups(c.Context())
+	listed, err := c.Admin.ListGroups(c.Context(), client.GroupFilter{})
 	var ids []string
 	for _, g := range listed {
 		if (g.Protocol == "consumer" || g.Protocol == "") && c.selects("consumer_group_id", g.GroupID) {

@@ -249,7 +249,7 @@ func (c call) growTopic() (any, error) {
 	}
 	t, err := c.pathTopic()
 	if err == nil {
-		err = c.Admin.CreatePartitions(c.Context(), t.Name, int(body.PartitionsCount))
+		err = c.Admin.CreatePartitions(c.Context(), client.NewPartitions{Topic: t.Name, Total: body.PartitionsCount})
 	}
 	if err != nil {
 		return nil, err

@@ -82,9 +82,10 @@ func (b *Backend) Target(ctx context.Context, topic string, partition int32) (*T
 
 // readRules reads a topic's configuration. If that fails, the broker has the last word.
 func (b *Backend) readRules(ctx context.Context, topic string) *Target {
-	entries, _ := b.Admin.DescribeConfigs(ctx, client.TopicConfigs(topic))
+	resource := client.TopicConfigs(topic)
+	described, _ := b.Admin.DescribeConfigs(ctx, resource)
 	configs := map[string]string{}
-	for _, e := range entries {
+	for _, e := range described[resource] {
 		configs[e.Name] = e.Value
 	}
 	limit := func(name string) int64 {
