@@ -69,7 +69,7 @@ func (c *tableCache) forwardedValue(e *entryHeader) (stored storedValue, differs
 }
 
 func (c *tableCache) valueAt(e *entryHeader, at *lookupTime) (stored storedValue, differs bool) {
-	after, rewinds := c.store.Rewinds(at.timestampMs, e.present)
+	after, rewinds := c.store.Rewinds(at.timestampMs)
 	if !rewinds || (e.present && e.timestamp <= after) {
 		return stored, false
 	}

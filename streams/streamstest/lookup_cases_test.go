@@ -20,8 +20,6 @@ const designPage = "../../docs/design/event-time.md"
 // The columns of results in that table.
 const (
 	java = iota
-	release03
-	release04
 	current
 )
 
@@ -162,42 +160,42 @@ func TestEachCaseOfALookup(t *testing.T) {
 	}
 }
 
-func TestNoCaseOfALookupIsWorseThanJavaOrAnEarlierRelease(t *testing.T) {
+// rowOfItsTime returns the row that the key had when the record was sent.
+func (c lookupCase) rowOfItsTime() []string {
+	switch {
+	case c.changeFirst && c.change == "deleted", !c.changeFirst && c.change == "created":
+		return []string{"none"}
+	case c.changeFirst:
+		return []string{"new"}
+	}
+	return []string{"old"}
+}
+
+func TestEachCaseOfALookupMeetsTheGoalsOfThePage(t *testing.T) {
 	for _, c := range lookupCases(t) {
 		for _, mode := range modes {
 			now := c.results(current, mode)
-			for _, column := range []int{java, release03, release04} {
-				if !slices.Contains(c.results(column, mode), "none") && slices.Contains(now, "none") {
-					t.Errorf("%s, %s: column %d joins a record that is dropped", c.name, mode, column)
-				}
+			if !slices.Contains(c.results(java, mode), "none") && slices.Contains(now, "none") {
+				t.Errorf("%s, %s: Java joins a record that is dropped", c.name, mode)
 			}
 			// No timestamp tells this case from a row that was created before a record with a slow clock.
 			conflict := c.repartitioned && c.change == "created" && !c.changeFirst
-			if !c.slow && !conflict && !slices.Equal(now, c.results(release03, mode)) {
+			if !c.slow && !conflict && !slices.Equal(now, c.rowOfItsTime()) {
 				t.Errorf("%s, %s: %v is not the row of the record's time", c.name, mode, now)
 			}
 		}
 	}
 }
 
-func TestPropertiesGiveTheLookupsOfEarlierReleases(t *testing.T) {
+func TestLookupWithoutToleranceFindsTheRowOfItsTime(t *testing.T) {
 	for _, c := range lookupCases(t) {
-		if !c.repartitioned {
+		if !c.repartitioned || c.slow {
 			continue
 		}
 		t.Run(c.name, func(t *testing.T) {
 			for _, mode := range modes {
-				got := c.shown(t, mode, client.Properties{"lookup.tolerance.ms": "0", "lookup.live.row": "latest"})
-				want := c.results(release04, mode)
-				if c.slow && c.changeFirst && mode == "live" {
-					// The timestamps decide if the row and the record arrive in one fetch, which the page leaves out.
-					want = slices.Compact(slices.Sorted(slices.Values(append(want, c.results(release04, "backlog")...))))
-				}
-				if !slices.Equal(got, want) {
-					t.Errorf("%s: got %v, but 0.4 gave %v", mode, got, want)
-				}
-				if got := c.shown(t, mode, client.Properties{"lookup.tolerance.ms": "0"}); !c.slow && !slices.Equal(got, c.results(release03, mode)) {
-					t.Errorf("%s: got %v, but 0.3 gave %v", mode, got, c.results(release03, mode))
+				if got := c.shown(t, mode, client.Properties{"lookup.tolerance.ms": "0"}); !slices.Equal(got, c.rowOfItsTime()) {
+					t.Errorf("%s: got %v, want %v", mode, got, c.rowOfItsTime())
 				}
 			}
 		})

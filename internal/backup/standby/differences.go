@@ -141,6 +141,7 @@ func (s *sourceState) groupsWithMembers(of part) (groups []string) {
 			groups = append(groups, g.GroupID)
 		}
 	}
+	slices.Sort(groups)
 	return groups
 }
 

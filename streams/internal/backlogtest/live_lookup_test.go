@@ -72,13 +72,9 @@ func foundItsRow(result *client.Record) bool {
 // foundARow reports whether a result has any version.
 func foundARow(result *client.Record) bool { return len(strings.Fields(string(result.Value))) == 3 }
 
-// liveRows has the values of lookup.live.row.
-var liveRows = []string{"timestamp", "latest"}
-
-// found returns the check of a result for one of liveRows. The row of a record's time can be an older one if the
-// clocks disagree.
-func (c liveLookup) found(liveRow string) func(*client.Record) bool {
-	if c.rekeyed && liveRow == "timestamp" && c.rowAhead+c.eventBehind+c.payloadBehind > 0 {
+// found returns the check of a result. The row of a record's time can be an older one if the clocks disagree.
+func (c liveLookup) found() func(*client.Record) bool {
+	if c.rekeyed && c.rowAhead+c.eventBehind+c.payloadBehind > 0 {
 		return foundARow
 	}
 	return foundItsRow

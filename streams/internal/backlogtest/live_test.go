@@ -99,10 +99,10 @@ func (r *liveRun) output() (records []*client.Record) {
 }
 
 // missedRows returns how many of 200 records have not found the row that was acknowledged before they were sent.
-func missedRows(t *testing.T, name, program, liveRow string) int {
+func missedRows(t *testing.T, name, program string) int {
 	const records = 200
 	c := liveTopologies()[name]
-	r := newLiveRun(t, instance{program: program, Scenario: name, Properties: client.Properties{"lookup.live.row": liveRow}}, 3)
+	r := newLiveRun(t, instance{program: program, Scenario: name, Properties: client.Properties{}}, 3)
 	r.start()
 	// The input is live once the tasks have processed what was there at their start.
 	for n := range 50 {
@@ -114,26 +114,24 @@ func missedRows(t *testing.T, name, program, liveRow string) int {
 		r.send(c.event(n, time.Now()))
 	}
 	r.awaitCommit()
-	return len(slices.DeleteFunc(r.output()[50:], c.found(liveRow)))
+	return len(slices.DeleteFunc(r.output()[50:], c.found()))
 }
 
 func TestLiveLookupBehindARepartitionFindsEachAcknowledgedRow(t *testing.T) {
 	for name := range liveLookups(true) {
-		for _, liveRow := range liveRows {
-			t.Run(name+","+liveRow, func(t *testing.T) {
-				t.Parallel()
-				if missed := missedRows(t, name+",rekeyed=true", "", liveRow); missed > 0 {
-					t.Errorf("%d records have missed their rows", missed)
-				}
-			})
-		}
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			if missed := missedRows(t, name+",rekeyed=true", ""); missed > 0 {
+				t.Errorf("%d records have missed their rows", missed)
+			}
+		})
 	}
 }
 
 // liveLines sends each record when the one before is committed. If complete is true, it then waits for all results.
-func (run trial) liveLines(t *testing.T, name, program, liveRow string, complete bool) map[string]int {
+func (run trial) liveLines(t *testing.T, name, program string, complete bool) map[string]int {
 	r := newLiveRun(t, instance{program: program, Scenario: name, Filters: run.filters, Properties: client.Properties{"commit.interval.ms": "10",
-		"linger.ms": "0", "lookup.live.row": liveRow, "topic.message.timestamp.after.max.ms": noLimit}}, scenarios[name].partitionCount())
+		"linger.ms": "0", "topic.message.timestamp.after.max.ms": noLimit}}, scenarios[name].partitionCount())
 	r.start()
 	for _, record := range run.input {
 		r.send(record.ProducerRecord)
@@ -164,11 +162,9 @@ func TestLiveInputLosesNoResultOfARelease(t *testing.T) {
 	}
 	for name := range liveTopologies() {
 		t.Run(name, func(t *testing.T) {
-			t.Logf("the release has missed %d rows", missedRows(t, name, *earlier, "latest"))
-			for _, liveRow := range liveRows {
-				if missed := missedRows(t, name, os.Args[0], liveRow); missed > 0 {
-					t.Errorf("%s: %d records have missed their rows", liveRow, missed)
-				}
+			t.Logf("the release has missed %d rows", missedRows(t, name, *earlier))
+			if missed := missedRows(t, name, os.Args[0]); missed > 0 {
+				t.Errorf("%d records have missed their rows", missed)
 			}
 		})
 	}
@@ -177,15 +173,10 @@ func TestLiveInputLosesNoResultOfARelease(t *testing.T) {
 			t.Run(fmt.Sprintf("%s,%s", name, fault), func(t *testing.T) {
 				t.Parallel()
 				run := scenarios[name].newTrial(t, rand.New(rand.NewPCG(*firstSeed, 0)), fault, true)
-				// With a slow clock, the row of a record's time is an older one than the releases give.
-				liveRow := "timestamp"
-				if fault == behind {
-					liveRow = "latest"
-				}
-				released := run.liveLines(t, name, *earlier, liveRow, false)
+				released := run.liveLines(t, name, *earlier, false)
 				t.Logf("the release lacks %d of %d correct results", len(difference(run.want, released)), len(run.want))
 				// These include all that the release has given correctly.
-				expectLines(t, run.liveLines(t, name, os.Args[0], liveRow, true), run.want)
+				expectLines(t, run.liveLines(t, name, os.Args[0], true), run.want)
 			})
 		}
 	}

@@ -165,10 +165,9 @@ func TestSchedulerFindsEachRowThatWasAcknowledgedBeforeItsRecord(t *testing.T) {
 	names := slices.Sorted(maps.Keys(all))
 	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seeds, 16*uint64(len(names))); seed++ {
 		name := names[seed%uint64(len(names))]
-		liveRow := liveRows[int(seed)/len(names)%len(liveRows)]
-		t.Run(fmt.Sprintf("seed=%d,%s,%s", seed, name, liveRow), func(t *testing.T) {
+		t.Run(fmt.Sprintf("seed=%d,%s", seed, name), func(t *testing.T) {
 			c := all[name]
-			s := simulate(t, seed, c.topology(hooks{}), 3, begin, client.Properties{"max.task.idle.ms": "0", "lookup.live.row": liveRow})
+			s := simulate(t, seed, c.topology(hooks{}), 3, begin, client.Properties{"max.task.idle.ms": "0"})
 			check(t, s.Settle())
 			for n := range records {
 				check(t, s.Append(c.row(n, s.Now())))
@@ -177,7 +176,7 @@ func TestSchedulerFindsEachRowThatWasAcknowledgedBeforeItsRecord(t *testing.T) {
 				s.steps(s.random.IntN(80))
 			}
 			check(t, s.Settle())
-			if missed := slices.DeleteFunc(slices.Clone(s.out), c.found(liveRow)); len(missed) > 0 || len(s.out) != records {
+			if missed := slices.DeleteFunc(slices.Clone(s.out), c.found()); len(missed) > 0 || len(s.out) != records {
 				t.Errorf("%d of %d results lack their rows", len(missed), len(s.out))
 			}
 		})
@@ -226,7 +225,7 @@ func TestSchedulerFindsARowThatIsDeletedWhileItsRecordIsRepartitioned(t *testing
 	c := liveLookup{rekeyed: true}
 	for seed := *firstSeed; seed < *firstSeed+cmp.Or(*seeds, 24); seed++ {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			s := simulate(t, seed, c.topology(hooks{}), 3, begin, client.Properties{"lookup.live.row": liveRows[seed%2]})
+			s := simulate(t, seed, c.topology(hooks{}), 3, begin, nil)
 			check(t, s.Settle())
 			for n := range records {
 				check(t, s.Append(c.row(n, s.Now())))

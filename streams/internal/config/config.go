@@ -19,7 +19,6 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/settings"
-	"barnabas/streams/internal/eventtime"
 	"barnabas/streams/internal/graph"
 	"barnabas/streams/internal/task"
 )
@@ -62,7 +61,8 @@ type Config struct {
 	CommitInterval, MaxTaskIdle, Poll        time.Duration
 	TaskTimeout, PurgeInterval, CleanupDelay time.Duration
 
-	Lookups eventtime.Lookups
+	// LookupToleranceMs is lookup.tolerance.ms.
+	LookupToleranceMs int64
 
 	Standbys, MaxWarmups int
 	AcceptableLag        int64
@@ -166,8 +166,7 @@ func (c *Config) readProcessing(r *reader) {
 	}
 	c.CommitInterval = r.millis("commit.interval.ms", commitMs, 0)
 	c.MaxTaskIdle = r.millis("max.task.idle.ms", 0, -1)
-	c.Lookups.ToleranceMs = r.millis("lookup.tolerance.ms", 5000, 0).Milliseconds()
-	c.Lookups.LiveLatest = r.oneOf("lookup.live.row", "timestamp", "latest") == "latest"
+	c.LookupToleranceMs = r.millis("lookup.tolerance.ms", 5000, 0).Milliseconds()
 	c.Poll = max(r.millis("poll.ms", 100, 0), time.Millisecond)
 	c.TaskTimeout = r.millis("task.timeout.ms", 300_000, 0)
 	c.Rack = strings.TrimSpace(r.rest["client.rack"])

@@ -194,12 +194,8 @@ func TestRowWaitsForUpstreamTasksOnlyInABacklog(t *testing.T) {
 		} else {
 			r.expect(name)
 		}
-		if _, hides := task.HidesRows(0, 0, true); !hides && c.live {
+		if task.LastVisible(0, 0) >= now && c.live {
 			t.Errorf("%s: a lookup by an older record gets the row", name)
-		}
-		task.config.Lookups.LiveLatest = true
-		if _, hides := task.HidesRows(0, 0, true); hides && c.live {
-			t.Errorf("%s: a lookup of the latest row ignores it", name)
 		}
 	}
 }

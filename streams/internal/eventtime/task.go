@@ -19,7 +19,8 @@ type TaskConfig struct {
 	Versioned bool
 	// KeepsEarlier is true if a table keeps its replaced rows for lookups after a repartition.
 	KeepsEarlier bool
-	Lookups      Lookups
+	// LookupToleranceMs is how much later than its record the first row of a key may be. With 0, no later row counts.
+	LookupToleranceMs int64
 	// IgnoreLag makes the task go on while an input has records that are not fetched yet.
 	IgnoreLag bool
 	// TestClock is true if the wall clock is that of a test. It then does not always limit idle time;

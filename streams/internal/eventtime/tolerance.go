@@ -13,14 +13,6 @@ import (
 // Direct inputs that depend on the same table move ahead with its rows. Updates past the watermark skip the
 // cache, so that a restoration derives the same saved rows.
 
-// Lookups says which rows a lookup after a repartition finds.
-type Lookups struct {
-	// ToleranceMs is how much later than its record the first row of a key may be. With 0, no later row counts.
-	ToleranceMs int64
-	// LiveLatest gives a live record the latest row of its key instead of the row of its time.
-	LiveLatest bool
-}
-
 // MayLead notes that the rows of a table's input can be taken ahead of the records that look them up, together with
 // the records of the tied inputs. Those include the input itself, and have to stay in time order with each other.
 // hasRow reports true only if a lookup of a key would find a row now.
@@ -30,14 +22,10 @@ func (in *Input) MayLead(tied []*Input, hasRow func(key []byte) bool) {
 	in.task.leading = append(in.task.leading, in)
 }
 
-// HidesRows reports whether a lookup by a record must ignore the table's later updates, and if so, those after which
-// time. hasRow says whether the key has a row at present. Updates up to the watermark count even for an older record,
-// because they were there before the record's upstream task read it.
-func (t *Task) HidesRows(level int, timestampMs int64, hasRow bool) (afterMs int64, hides bool) {
-	if t.config.Lookups.LiveLatest && t.liveness.live && hasRow {
-		return 0, false
-	}
-	return max(timestampMs, t.watermark(level, nil)), true
+// LastVisible returns the time after which a lookup by a record must ignore the table's updates. Updates up to the
+// watermark count even for an older record, because they were there before the record's upstream task read it.
+func (t *Task) LastVisible(level int, timestampMs int64) int64 {
+	return max(timestampMs, t.watermark(level, nil))
 }
 
 // mayHaveOvertaken reports whether the head of an ordered link may still be followed by an older record that needs a
@@ -59,7 +47,7 @@ func (in *Input) mayHaveOvertaken() bool {
 // whatever the producers' clocks say. In a backlog the tolerance counts from the record's timestamp, or from the
 // watermark if that is later, since the record was sent no earlier than the watermark.
 func (t *Task) LastTolerated(timestampMs int64) int64 {
-	tolerance := t.config.Lookups.ToleranceMs
+	tolerance := t.config.LookupToleranceMs
 	if t.liveness.live && tolerance > 0 {
 		return math.MaxInt64
 	}
@@ -69,7 +57,7 @@ func (t *Task) LastTolerated(timestampMs int64) int64 {
 
 // mayBeLedBy reports whether a table's rows can be taken ahead of the input's records.
 func (in *Input) mayBeLedBy(rows *Input) bool {
-	mayLead := in.task.config.Lookups.ToleranceMs > 0 && rows.tied != nil
+	mayLead := in.task.config.LookupToleranceMs > 0 && rows.tied != nil
 	return mayLead && rows.Level >= in.Level && !slices.Contains(rows.tied, in)
 }
 
@@ -91,7 +79,7 @@ func (in *Input) laterRows() (first *Input, wait bool) {
 		if !tb.decoded || !in.mayBeLedBy(tb.Input) {
 			continue
 		}
-		pastTolerance := tb.headTime-in.headTime > in.task.config.Lookups.ToleranceMs
+		pastTolerance := tb.headTime-in.headTime > in.task.config.LookupToleranceMs
 		if pastTolerance || tb.records[0].Offset >= tb.listedEnd {
 			continue
 		}
@@ -125,7 +113,7 @@ func (tb table) indexRowsFor(stream *Input) (complete bool) {
 	// Otherwise their event times are unknown, and all buffered rows are indexed.
 	untilMs := int64(math.MaxInt64)
 	if tb.records[0].Timestamp.UnixMilli() == tb.headTime {
-		untilMs = stream.headTime + min(tb.task.config.Lookups.ToleranceMs, math.MaxInt64-stream.headTime)
+		untilMs = stream.headTime + min(tb.task.config.LookupToleranceMs, math.MaxInt64-stream.headTime)
 	}
 	return tb.keys.extend(tb.records, untilMs) || tb.position >= tb.listedEnd
 }

@@ -23,7 +23,7 @@ func TestRowIsTakenEarlyOnlyIfItMayBeTheFirstOfTheRecordsKey(t *testing.T) {
 		"they do not fit the buffer":      {key: "guest", lastRowMs: 3000, unfetched: 1, full: true, want: "rows"},
 		"further rows are beyond the end": {key: "guest", lastRowMs: 6001, unfetched: 1, want: "events"},
 	} {
-		task := NewTask(TaskConfig{Lookups: Lookups{ToleranceMs: 5000}}, time.Time{})
+		task := NewTask(TaskConfig{LookupToleranceMs: 5000}, time.Time{})
 		events := task.AddInput(InputConfig{Topic: "events", Awaited: true}, client.At(0))
 		rows := task.AddInput(InputConfig{Topic: "rows", Table: true}, client.At(0))
 		events.ReadsRowsOf(rows)

@@ -272,7 +272,7 @@ func (m *membership) requestRejoin(reason string) {
 func (m *membership) taskConfig() task.Config {
 	return task.Config{
 		Context: m.working, Running: m.running, ApplicationID: m.config.ApplicationID, Log: m.config.Log, Now: time.Now,
-		Handle: m.config.Handler(), IgnoreLag: m.config.MaxTaskIdle < 0, Lookups: m.config.Lookups, Counters: &m.metrics.Counters,
+		Handle: m.config.Handler(), IgnoreLag: m.config.MaxTaskIdle < 0, LookupToleranceMs: m.config.LookupToleranceMs, Counters: &m.metrics.Counters,
 		CommitInterval: max(m.config.CommitInterval, time.Millisecond),
 		GlobalStore:    func(spec *task.StoreSpec) state.Reader { return m.globals[spec] },
 		Limits:         func(topic string) task.Limits { return m.limits(m.working, topic) },

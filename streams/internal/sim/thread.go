@@ -156,7 +156,7 @@ func (t *thread) start(r *replica) (err error) {
 	config.TurnOver = &t.turnOver
 	config.CommitInterval = max(t.config.App.CommitInterval, time.Millisecond)
 	config.IgnoreLag = t.config.App.MaxTaskIdle < 0
-	config.Lookups = t.config.App.Lookups
+	config.LookupToleranceMs = t.config.App.LookupToleranceMs
 	config.Timing = t.timing.ForTasks(r.sub, t.matches)
 	config.Send = func(record client.ProducerRecord) {
 		t.producer.send(record)

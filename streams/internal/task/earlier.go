@@ -90,12 +90,12 @@ func (r *Restorer) saveEarlier(record *client.Record) error {
 }
 
 // Rewinds reports whether a lookup by a record may have to ignore updates, and if so, those after which time.
-func (s *Store) Rewinds(timestampMs int64, hasRow bool) (afterMs int64, rewinds bool) {
+func (s *Store) Rewinds(timestampMs int64) (afterMs int64, rewinds bool) {
 	if s.earlier == nil || !s.earlier.After(timestampMs) {
 		return 0, false
 	}
-	afterMs, rewinds = s.task.time.HidesRows(s.level, timestampMs, hasRow)
-	return afterMs, rewinds && s.earlier.After(afterMs)
+	afterMs = s.task.time.LastVisible(s.level, timestampMs)
+	return afterMs, s.earlier.After(afterMs)
 }
 
 // Earlier returns the local value that a key had at a time from Rewinds, if an update has replaced it since,

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"barnabas/client"
-	"barnabas/streams/internal/eventtime"
 	"barnabas/streams/internal/state"
 )
 
@@ -112,7 +111,8 @@ type Config struct {
 	CommitInterval time.Duration
 	// IgnoreLag makes the task go on while an input has records that are not fetched yet.
 	IgnoreLag bool
-	Lookups   eventtime.Lookups
+	// LookupToleranceMs is lookup.tolerance.ms.
+	LookupToleranceMs int64
 	// TestClock is true if Now is the clock of a test; see eventtime.TaskConfig.
 	TestClock bool
 	Timing    Timing
