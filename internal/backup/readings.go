@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/retry"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -59,7 +60,7 @@ func (r *round) readLaterEnds(ctx context.Context) error {
 		return nil
 	}
 	deadline := r.now().Add(readingsTimeout)
-	pause := firstReadingPause
+	var backoff retry.Backoff
 	// busy counts the listings in which each producer was committing, and busiest is the highest count.
 	busy := map[kafka.ProducerID]int{}
 	busiest := 0
@@ -88,8 +89,7 @@ func (r *round) readLaterEnds(ctx context.Context) error {
 		if len(committing) == 0 {
 			continue
 		}
-		r.sleep(ctx, pause)
-		pause = min(2*pause, lastReadingPause)
+		r.sleep(ctx, backoff.Next(firstReadingPause, lastReadingPause))
 		if _, err := r.readEndsAgain(ctx); err != nil {
 			return err
 		}

@@ -103,7 +103,7 @@ func (r *Runner) Once(ctx context.Context) (Result, error) {
 // instance writes the journal. It returns nil when ctx ends, after a last round if that is quick.
 // It returns an error only if the store or its prefix is the wrong one, and no round has succeeded.
 func (r *Runner) Run(ctx context.Context, each func(Result, error)) error {
-	backoff := r.Interval
+	var backoff retry.Backoff
 	for succeeded := false; ctx.Err() == nil; {
 		began := time.Now()
 		result, err := r.round(ctx)
@@ -111,7 +111,7 @@ func (r *Runner) Run(ctx context.Context, each func(Result, error)) error {
 		switch {
 		case err == nil:
 			succeeded = true
-			backoff = r.Interval
+			backoff = retry.Backoff{}
 			each(result, nil)
 			r.startUpkeep(ctx)
 			r.pause(ctx, pause)
@@ -123,8 +123,7 @@ func (r *Runner) Run(ctx context.Context, each func(Result, error)) error {
 		default:
 			each(Result{}, err)
 			if r.session == nil {
-				pause = backoff
-				backoff = min(2*backoff, max(r.Interval, maxBackoff))
+				pause = backoff.Next(r.Interval, max(r.Interval, maxBackoff))
 			}
 			retry.Sleep(ctx, pause)
 		}

@@ -14,6 +14,7 @@ import (
 
 	"barnabas/internal/base/clock"
 	"barnabas/internal/base/loglevel"
+	"barnabas/internal/base/retry"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/config"
 	"barnabas/internal/kraft/metadata/image"
@@ -290,8 +291,9 @@ func (n *shared) apiOptions() api.Options {
 func (n *Node) limitStart() {
 	late, cancel := n.after(n.config.Lifecycle.MaxStartupTime)
 	defer cancel()
-	for pause := 2 * time.Second; ; pause = min(2*pause, time.Minute) {
-		report, cancel := n.after(pause)
+	var backoff retry.Backoff
+	for {
+		report, cancel := n.after(backoff.Next(2*time.Second, time.Minute))
 		select {
 		case <-report:
 			n.log.Info("not ready yet", "waiting_for", n.readiness().WaitingFor)

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/retry"
 	"barnabas/internal/formats/registryclient"
 	"barnabas/internal/formats/schemas"
 	"barnabas/serde"
@@ -95,16 +96,13 @@ func (c *Client) Close() { c.registry.Close() }
 
 // retry repeats attempt while the registry is unavailable, until max.retries or the end of ctx.
 func (c *Client) retry(ctx context.Context, attempt func() error) error {
-	wait := min(c.firstWait, c.maxWait)
+	var backoff retry.Backoff
 	for retries := 0; ; retries++ {
 		err := attempt()
 		if retries == c.retries || !errors.Is(err, registryclient.ErrUnavailable) {
 			return err
 		}
-		select {
-		case <-time.After(wait):
-			wait = min(2*wait, c.maxWait)
-		case <-ctx.Done():
+		if !backoff.Sleep(ctx, c.firstWait, c.maxWait) {
 			return errors.Join(err, ctx.Err())
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/retry"
 	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/protocol/kafka"
 )
@@ -88,19 +89,18 @@ func (s *Source) run(ctx context.Context, c call, tasks []*task) error {
 
 func (d *dispatch) loop(ctx context.Context) error {
 	deadline := time.Now().Add(d.timeout)
-	pause := adminconn.RetryPause
-	var retry <-chan time.Time
+	var backoff retry.Backoff
+	var retryDue <-chan time.Time
 	d.start(ctx)
 	for {
 		inTime := time.Now().Before(deadline)
 		if inTime || d.key != kmsg.Fetch {
 			d.start(ctx)
 		}
-		if retry == nil && inTime && len(d.failed) > 0 {
-			retry = time.After(pause)
-			pause = min(2*pause, time.Second/2)
+		if retryDue == nil && inTime && len(d.failed) > 0 {
+			retryDue = time.After(backoff.Next(adminconn.RetryPause, time.Second/2))
 		}
-		if len(d.busy) == 0 && retry == nil {
+		if len(d.busy) == 0 && retryDue == nil {
 			return nil
 		}
 		var err error
@@ -109,8 +109,8 @@ func (d *dispatch) loop(ctx context.Context) error {
 		case r := <-d.responses:
 			delete(d.busy, r.broker)
 			err = d.receive(r)
-		case <-retry:
-			retry = nil
+		case <-retryDue:
+			retryDue = nil
 			err = d.reroute(ctx, deadline)
 		}
 		if err := cmp.Or(ctx.Err(), err); err != nil {

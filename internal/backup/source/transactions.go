@@ -34,7 +34,8 @@ func (s *Source) AwaitMarkers(ctx context.Context, timeout time.Duration) error 
 		}
 		return true
 	}
-	for pause := firstMarkerPause; !onlyStuckRemain() && retry.Sleep(ctx, pause); pause = min(2*pause, lastMarkerPause) {
+	var backoff retry.Backoff
+	for !onlyStuckRemain() && backoff.Sleep(ctx, firstMarkerPause, lastMarkerPause) {
 		if now, err := s.committing(ctx); err == nil {
 			maps.DeleteFunc(awaited, func(id string, _ bool) bool { return !now[id] })
 		}

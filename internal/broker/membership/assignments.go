@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/internal/base/retry"
 	"barnabas/internal/protocol/kafka"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -214,8 +215,7 @@ func (a *Assignments) retryLocked() {
 	if a.closed {
 		return
 	}
-	wait := firstAssignRetry << min(a.failures-1, 10)
-	a.waitLocked(min(wait, lastAssignRetry))
+	a.waitLocked(retry.Delay(a.failures, firstAssignRetry, lastAssignRetry))
 }
 
 func (a *Assignments) waitLocked(wait time.Duration) {

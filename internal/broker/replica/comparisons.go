@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/retry"
 	"barnabas/internal/base/wheel"
 	"barnabas/internal/broker/replica/logcompare"
 	"barnabas/internal/protocol/kafka"
@@ -37,7 +38,7 @@ type comparisons struct {
 	mu       sync.Mutex // guards all below
 	running  map[*Partition]*comparison
 	querying map[kafka.BrokerID]bool // a query is in flight
-	pause    time.Duration
+	backoff  retry.Backoff
 	due      time.Time // of the next step; zero if none is scheduled
 	warnedAt time.Time
 	closed   bool
@@ -62,8 +63,8 @@ func (cs *comparisons) begin(c *comparison) {
 		return
 	}
 	cs.running[c.p] = c
-	cs.pause = firstComparisonPause
-	cs.scheduleLocked(cs.pause)
+	cs.backoff = retry.Backoff{}
+	cs.scheduleLocked(cs.backoff.Next(firstComparisonPause, lastComparisonPause))
 }
 
 // runSoon ends the pause before the next step.
@@ -71,8 +72,8 @@ func (cs *comparisons) runSoon() {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	if len(cs.running) > 0 {
-		cs.pause = firstComparisonPause
-		cs.scheduleLocked(cs.pause)
+		cs.backoff = retry.Backoff{}
+		cs.scheduleLocked(cs.backoff.Next(firstComparisonPause, lastComparisonPause))
 	}
 }
 
@@ -93,8 +94,7 @@ func (cs *comparisons) Run() {
 	cs.due = time.Time{}
 	queries, proposals, stuck := cs.planLocked()
 	if len(cs.running) > 0 {
-		cs.pause = min(2*cs.pause, lastComparisonPause)
-		cs.scheduleLocked(cs.pause)
+		cs.scheduleLocked(cs.backoff.Next(firstComparisonPause, lastComparisonPause))
 	}
 	cs.mu.Unlock()
 

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/internal/base/retry"
 	"barnabas/internal/base/wheel"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/remotelog"
@@ -46,7 +47,7 @@ type restore struct {
 	epoch        kafka.LeaderEpoch
 	began        time.Time
 	retry, alarm wheel.Timer
-	pause        time.Duration
+	backoff      retry.Backoff
 
 	ended bool  // the leader may serve; guarded by p.mu
 	cause error // why it may not; guarded by restores.mu
@@ -66,7 +67,7 @@ func (p *Partition) awaitsRestoreLocked(next *role) bool {
 	if all.of == nil {
 		all.of = map[*Partition]*restore{}
 	}
-	s := &restore{p: p, epoch: next.leaderEpoch, began: p.env.now(), pause: firstRestorePause, cause: errAwaitsCatalog}
+	s := &restore{p: p, epoch: next.leaderEpoch, began: p.env.now(), cause: errAwaitsCatalog}
 	all.of[p] = s
 	s.after(&s.retry, 0, s.attempt)
 	s.after(&s.alarm, restoreLoggedAfter, s.warn)
@@ -150,9 +151,7 @@ func (s *restore) take(c remotelog.Checkpoint, logStart kafka.Offset, err error)
 	all.mu.Lock()
 	s.cause = err
 	all.mu.Unlock()
-	pause := s.pause
-	s.pause = min(2*pause, lastRestorePause)
-	s.after(&s.retry, pause, s.attempt)
+	s.after(&s.retry, s.backoff.Next(firstRestorePause, lastRestorePause), s.attempt)
 }
 
 func (s *restore) install(c remotelog.Checkpoint, logStart kafka.Offset) error {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"barnabas/internal/base/posix"
+	"barnabas/internal/base/retry"
 )
 
 const (
@@ -34,7 +35,7 @@ type node struct {
 	process      *process // nil while it is not running
 	started      time.Time
 	ready        bool
-	delay        time.Duration // before the latest restart
+	backoff      retry.Backoff // of its restarts
 	restart      *time.Timer
 	failedStarts int
 }
@@ -155,11 +156,11 @@ func (s *supervisor) retry(n *node, what string, failedStarts int) error {
 		}
 		return nil
 	case time.Since(n.started) >= stableUptime:
-		n.delay = 0
+		n.backoff = retry.Backoff{}
 	}
-	n.delay = min(max(2*n.delay, minRestartDelay), maxRestartDelay)
-	s.reportf("%s; restarting it in %v", what, n.delay)
-	n.restart = time.AfterFunc(n.delay, func() { s.events <- event{node: n} })
+	delay := n.backoff.Next(minRestartDelay, maxRestartDelay)
+	s.reportf("%s; restarting it in %v", what, delay)
+	n.restart = time.AfterFunc(delay, func() { s.events <- event{node: n} })
 	return nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"os"
 	"time"
 
+	"barnabas/internal/base/retry"
 	"barnabas/internal/protocol/kafka"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -20,13 +21,13 @@ type channel struct {
 	done    func(kmsg.Response, error)
 	expiry  *event
 	retry   *event
-	pause   time.Duration
+	backoff retry.Backoff
 	attempt *call
 }
 
 func send[R kmsg.Response](c *channel, req kmsg.Request, done func(R, error)) {
 	c.request = req
-	c.pause = 0
+	c.backoff = retry.Backoff{}
 	c.done = func(resp kmsg.Response, err error) {
 		typed, _ := resp.(R)
 		done(typed, err)
@@ -69,8 +70,7 @@ func (c *channel) try() {
 }
 
 func (c *channel) tryLater() {
-	c.pause = min(max(2*c.pause, 10*time.Millisecond), 250*time.Millisecond)
-	c.retry = c.p.w.after(c.pause, c.p, c.try)
+	c.retry = c.p.w.after(c.backoff.Next(10*time.Millisecond, 250*time.Millisecond), c.p, c.try)
 }
 
 func (c *channel) finish(resp kmsg.Response, err error) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"barnabas/internal/base/retry"
 	"barnabas/internal/broker/tiering/task"
 	"barnabas/internal/protocol/kafka"
 )
@@ -55,8 +56,9 @@ func (t *remoteTopic) applyRecords() {
 func (t *remoteTopic) await(ctx context.Context, done func() bool) error {
 	w := t.p.w
 	deadline := w.elapsed + remoteTopicTimeout
-	for pause := 4 * time.Millisecond; ; pause = min(2*pause, 100*time.Millisecond) {
-		w.sleep(pause)
+	var backoff retry.Backoff
+	for {
+		w.sleep(backoff.Next(4*time.Millisecond, 100*time.Millisecond))
 		switch {
 		case done():
 			return nil

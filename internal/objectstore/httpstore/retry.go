@@ -20,13 +20,12 @@ type Retries struct {
 
 // Do calls try until it succeeds or fails with an error that is not transient. It returns the last error.
 func (r Retries) Do(ctx context.Context, try func() error) error {
-	pause := r.Backoff
+	var backoff retry.Backoff
 	for attempt := 1; ; attempt++ {
 		err := try()
-		if err == nil || attempt >= r.Attempts || r.isFinal(err) || !retry.Sleep(ctx, pause) {
+		if err == nil || attempt >= r.Attempts || r.isFinal(err) || !backoff.Sleep(ctx, r.Backoff, 20*time.Second) {
 			return err
 		}
-		pause = min(2*pause, 20*time.Second)
 	}
 }
 

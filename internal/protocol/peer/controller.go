@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/internal/base/retry"
 	"barnabas/internal/protocol/kafka"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -95,7 +96,8 @@ func (c *ControllerChannel) Close() { c.queue.close() }
 // deliver repeats req until the active controller responds or ctx ends.
 func (c *ControllerChannel) deliver(ctx context.Context, l *link, req kmsg.Request) (kmsg.Response, error) {
 	bound := req.GetVersion()
-	for pause := firstPause; ; pause = min(2*pause, longestPause) {
+	var backoff retry.Backoff
+	for {
 		c.mu.Lock()
 		term := c.term
 		c.mu.Unlock()
@@ -107,11 +109,11 @@ func (c *ControllerChannel) deliver(ctx context.Context, l *link, req kmsg.Reque
 		if err == nil || errors.Is(err, ErrUnsupportedVersion) {
 			return resp, err
 		}
-		timer := time.NewTimer(pause)
+		timer := time.NewTimer(backoff.Next(firstPause, longestPause))
 		select {
 		case <-timer.C:
 		case <-term.Done():
-			pause = firstPause
+			backoff = retry.Backoff{}
 		case <-ctx.Done():
 		}
 		timer.Stop()

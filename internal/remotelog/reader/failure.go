@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/base/retry"
 	"barnabas/internal/remotelog"
 )
 
@@ -34,7 +35,7 @@ type failure struct {
 	place
 	err     error
 	retry   time.Time
-	backoff time.Duration
+	backoff retry.Backoff
 	damaged int // attempts in a row
 }
 
@@ -74,8 +75,7 @@ func (r *Reader) failLocked(s *segment, where place, err error) {
 		f = &s.failures[len(s.failures)-1]
 	}
 	f.err = err
-	f.backoff = min(max(2*f.backoff, firstBackoff), lastBackoff)
-	f.retry = r.now.Add(f.backoff)
+	f.retry = r.now.Add(f.backoff.Next(firstBackoff, lastBackoff))
 	f.damaged++
 	r.countLocked(s.meta.Partition.Topic, Traffic{Errors: 1})
 	if !isDamage(err) {

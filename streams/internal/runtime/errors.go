@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
+	"barnabas/internal/base/retry"
 	"barnabas/streams/internal/task"
 )
 
@@ -59,7 +60,7 @@ type retrier struct {
 	log     *slog.Logger
 	limit   time.Duration
 	since   time.Time // of the first failure in the series
-	backoff time.Duration
+	backoff retry.Backoff
 }
 
 // again returns nil after a pause if the work that failed with err should be repeated, and
@@ -75,9 +76,8 @@ func (r *retrier) again(ctx context.Context, err error) error {
 		return fmt.Errorf("no success within task.timeout.ms: %s", err.Error()) // no longer transient
 	}
 	r.log.Warn("trying again", "error", err)
-	r.backoff = min(max(2*r.backoff, minBackoff), maxBackoff)
 	select {
-	case <-time.After(r.backoff):
+	case <-time.After(r.backoff.Next(minBackoff, maxBackoff)):
 		return nil
 	case <-ctx.Done():
 		return err
@@ -90,7 +90,7 @@ func (r *retrier) failing() bool { return !r.since.IsZero() }
 // succeeded ends the series.
 func (r *retrier) succeeded() {
 	r.since = time.Time{}
-	r.backoff = 0
+	r.backoff = retry.Backoff{}
 }
 
 // retry repeats work until it succeeds or the retrier gives up.

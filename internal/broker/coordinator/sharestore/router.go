@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/base/java"
+	"barnabas/internal/base/retry"
 	"barnabas/internal/base/wheel"
 	"barnabas/internal/base/workers"
 	"barnabas/internal/broker/coordinator/cluster"
@@ -70,7 +71,7 @@ type call struct {
 	r        *Router
 	reply    shareshard.Reply
 	deadline time.Time
-	pause    time.Duration
+	backoff  retry.Backoff
 	timer    *wheel.Timer
 	last     sharestate.Error // of the previous attempt
 }
@@ -119,7 +120,7 @@ func withoutState(done func(sharestate.Error)) shareshard.Reply {
 func (r *Router) start(kind shareshard.Kind, key sharestate.Key, state sharestate.State, reply shareshard.Reply) {
 	c := &call{
 		Operation: shareshard.Operation{Kind: kind, Key: key, State: state},
-		r:         r, reply: reply, deadline: r.o.Local.o.Now().Add(retryFor), pause: firstPause,
+		r:         r, reply: reply, deadline: r.o.Local.o.Now().Add(retryFor),
 	}
 	c.attempt()
 }
@@ -183,13 +184,12 @@ func (c *call) retriable(code kafka.ErrorCode) bool {
 // retryLater schedules the next attempt, unless the time is over or the Router is closed.
 func (r *Router) retryLater(c *call) bool {
 	local := &r.o.Local.o
-	at := local.Now().Add(c.pause)
+	at := local.Now().Add(c.backoff.Next(firstPause, longestPause))
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.closed || at.After(c.deadline) {
 		return false
 	}
-	c.pause = min(2*c.pause, longestPause)
 	c.timer = new(wheel.Timer)
 	r.paused[c] = struct{}{}
 	local.Wheel.Schedule(c.timer, at, func() { r.workers.Submit(func() { r.resume(c) }) })

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/base/retry"
 	"barnabas/internal/base/wheel"
 	"barnabas/internal/broker/coordinator/txn"
 	"barnabas/internal/protocol/kafka"
@@ -71,14 +72,14 @@ func (c *Coordinator) Enlist(r txn.Partitions, s Speaks, answer func([]kafka.Err
 // transaction has ended or after a pause. Whoever takes its timer out of the wheel, the
 // wheel included, runs it.
 type enlistment struct {
-	c      *Coordinator
-	r      txn.Partitions
-	speaks Speaks
-	answer func([]kafka.ErrorCode)
-	until  time.Time
-	timer  wheel.Timer
-	missed bool          // the end of the transaction may have come before it waited for it
-	pause  time.Duration // before the last retry at a remote coordinator
+	c       *Coordinator
+	r       txn.Partitions
+	speaks  Speaks
+	answer  func([]kafka.ErrorCode)
+	until   time.Time
+	timer   wheel.Timer
+	missed  bool          // the end of the transaction may have come before it waited for it
+	backoff retry.Backoff // of the retries at a remote coordinator
 }
 
 // run makes one attempt at the broker that is the coordinator now.
@@ -116,8 +117,8 @@ func (e *enlistment) remoteResult(codes []kafka.ErrorCode) {
 		e.end(codes)
 		return
 	}
-	e.pause = min(max(2*e.pause, firstRemotePause), c.o.EnlistPause)
-	c.o.Wheel.Schedule(&e.timer, now.Add(e.pause), func() { c.responses.Submit(e.run) })
+	pause := e.backoff.Next(firstRemotePause, c.o.EnlistPause)
+	c.o.Wheel.Schedule(&e.timer, now.Add(pause), func() { c.responses.Submit(e.run) })
 }
 
 // maxWaiting bounds the attempts that are kept for the end of one transaction, which a

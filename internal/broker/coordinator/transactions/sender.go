@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/base/retry"
 	"barnabas/internal/base/wheel"
 	"barnabas/internal/base/workers"
 	"barnabas/internal/broker/coordinator/cluster"
@@ -325,7 +326,7 @@ func (j *job) warn(message string, about ...any) {
 // nextTry returns the end of the next pause.
 func (j *job) nextTry() time.Time {
 	j.backoffs++
-	return j.c.o.Now().Add(min(lastPause, firstPause<<min(j.backoffs-1, 10)))
+	return j.c.o.Now().Add(retry.Delay(j.backoffs, firstPause, lastPause))
 }
 
 // later tries again after a pause, if the coordinator is still the same.

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/base/chans"
+	"barnabas/internal/base/retry"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -216,7 +217,7 @@ func (f *Fetcher) drainInbox(now time.Time) {
 			f.markUnread(p)
 			// A broker that was just elected is probably reachable.
 			f.retryAt = time.Time{}
-			f.backoff.delay = 0
+			f.backoff.delays = retry.Backoff{}
 		case p == nil || p.assignment != e.of:
 		case e.kind == removed:
 			p.assignment = nil

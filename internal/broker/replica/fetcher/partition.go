@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"barnabas/internal/base/retry"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/remotelog"
 )
@@ -131,14 +132,13 @@ const (
 
 // backoff is the exponential delay of a series of errors.
 type backoff struct {
-	delay    time.Duration
+	delays   retry.Backoff
 	reported bool
 }
 
 // next doubles the delay, up to limit. It is never zero, so that errors cannot spin.
 func (b *backoff) next(limit time.Duration) time.Duration {
-	b.delay = max(time.Millisecond, min(max(firstBackoff, 2*b.delay), limit))
-	return b.delay
+	return b.delays.Next(firstBackoff, max(limit, time.Millisecond))
 }
 
 // firstReport is true once in a series.

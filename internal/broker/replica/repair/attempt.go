@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/base/retry"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/storage/commitlog"
@@ -70,14 +71,13 @@ func (s *Service) runRepair(j *job) {
 	switch {
 	case err == nil:
 		j.work = work{}
-		j.backoff = 0
+		j.backoff = retry.Backoff{}
 		j.due = now.Add(min(max(firstRepairBackoff, checkPause*now.Sub(begun)), maxCheckPause))
 		return
 	case errors.Is(err, errRepairWaits):
 		j.due = now.Add(firstRepairBackoff / 4)
 	default:
-		j.backoff = min(max(firstRepairBackoff, 2*j.backoff), maxRepairBackoff)
-		j.due = now.Add(j.backoff)
+		j.due = now.Add(j.backoff.Next(firstRepairBackoff, maxRepairBackoff))
 		r.failed(err)
 	}
 	s.queue.request(j.p, func(*work) {})
@@ -93,7 +93,7 @@ func (r *repair) failed(err error) {
 		r.dir.Fail("repair", tp, err)
 		return
 	}
-	if r.alerted || (!errors.Is(err, errNoOtherReplica) && r.backoff < alertAfter) {
+	if r.alerted || (!errors.Is(err, errNoOtherReplica) && r.backoff.Last() < alertAfter) {
 		return
 	}
 	r.alerted = true
@@ -143,7 +143,7 @@ func (r *repair) attempt() error {
 		return err
 	case r.work.whole:
 		return errRepairWaits
-	case len(r.work.gaps) > 0 && r.backoff < maxRepairBackoff: // after that, the next pass asks again
+	case len(r.work.gaps) > 0 && r.backoff.Last() < maxRepairBackoff: // after that, the next pass asks again
 		return errGapsOpen
 	}
 	return nil

@@ -35,7 +35,7 @@ func (r *repair) replaceRemoved() error {
 // one may still be repairing the same offsets.
 const settleTime = 3 * time.Second
 
-func (r *repair) hasWaited() bool { return r.backoff >= settleTime }
+func (r *repair) hasWaited() bool { return r.backoff.Last() >= settleTime }
 
 // reportSkipped reports offsets that no replica has. In a compacted log they may have had no records.
 func (r *repair) reportSkipped(first, last kafka.Offset) {

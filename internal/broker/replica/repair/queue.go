@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"barnabas/internal/base/chans"
+	"barnabas/internal/base/retry"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/storage/commitlog"
 	"barnabas/internal/storage/scrub"
@@ -61,7 +62,7 @@ type job struct {
 
 	work    work
 	due     time.Time
-	backoff time.Duration
+	backoff retry.Backoff
 
 	damagedSince time.Time // zero: no damage is marked
 	alerted      bool

@@ -192,7 +192,8 @@ func (d *delivery) run(ctx context.Context) bool {
 	defer cancel()
 	defer context.AfterFunc(d.ctx, cancel)()
 	defer d.troubles.update(d.key, func(t *Trouble) { t.Failure = "" })
-	for pause := minPause; ctx.Err() == nil; pause = min(2*pause, maxPause) {
+	var backoff retry.Backoff
+	for ctx.Err() == nil {
 		var free *slot
 		select {
 		case free = <-d.slots:
@@ -214,6 +215,7 @@ func (d *delivery) run(ctx context.Context) bool {
 				t.Failure = err.Error()
 			})
 		}
+		pause := backoff.Next(minPause, maxPause)
 		// A new topic and a change of leader cause failures that end within this time.
 		if pause >= time.Second {
 			d.log(slog.LevelError, "cannot write dead letters; their records stay in flight until it succeeds", "error", err)

@@ -31,8 +31,8 @@ type fetcher struct {
 	client *peer.Client
 	// paused are the partitions that failed in the last round. They are left out of the next one,
 	// which waits for the pause only: a fetch with a failing partition returns at once.
-	paused map[*cursor]bool
-	pause  time.Duration
+	paused  map[*cursor]bool
+	backoff retry.Backoff
 }
 
 // share is a partition in one round.
@@ -87,8 +87,7 @@ func (f *fetcher) round(ctx context.Context, all []share) {
 	}
 	wait := fetchWait
 	if len(shares) < len(all) {
-		f.pause = min(max(2*f.pause, minPause), maxPause)
-		wait = f.pause
+		wait = f.backoff.Next(minPause, maxPause)
 	}
 	if len(shares) == 0 {
 		retry.Sleep(ctx, wait)
@@ -96,7 +95,7 @@ func (f *fetcher) round(ctx context.Context, all []share) {
 	}
 	f.fetch(ctx, shares, wait)
 	if len(shares) == len(all) && len(f.paused) == 0 {
-		f.pause = 0
+		f.backoff = retry.Backoff{}
 	}
 }
 

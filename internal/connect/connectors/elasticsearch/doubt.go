@@ -11,6 +11,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/connect"
+	"barnabas/internal/base/retry"
 )
 
 // The lanes write ahead of the worker, so only the records whose refusal may be the index's fault go through
@@ -21,7 +22,7 @@ import (
 // refusalRetries is how often such a record is sent again, after waits of 1, 2 and 4 seconds.
 const refusalRetries = 3
 
-func refusalBackoff(n int) time.Duration { return time.Second << min(n-1, 4) }
+func refusalBackoff(n int) time.Duration { return retry.Delay(n, time.Second, 16*time.Second) }
 
 // laterWriteOffset is the offset of a stand-in that has no action and only reports a later write.
 const laterWriteOffset = -1

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/base/retry"
 )
 
 // maxBackoff is where the doubling of retry.backoff.ms ends.
@@ -76,7 +77,7 @@ func (s *retrySettings) delay(failures int) time.Duration {
 	if s.policy == "CONSTANT_VALUE" || s.backoff >= maxBackoff {
 		return s.backoff
 	}
-	doubled := s.backoff << min(failures-1, 16)
+	doubled := retry.Delay(failures, s.backoff, maxBackoff)
 	return min(doubled+rand.N(doubled/4+1), maxBackoff)
 }
 

@@ -86,7 +86,8 @@ func (t *table) commit(ctx context.Context) error {
 // An attempt that is still on its way does no harm, since at most one can meet its requirement.
 func (c *commit) run(ctx context.Context) error {
 	deadline := time.Now().Add(c.sink.commitLimit)
-	for pause := 20 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+	var backoff retry.Backoff
+	for {
 		err := c.load(ctx)
 		switch {
 		case err != nil:
@@ -118,6 +119,7 @@ func (c *commit) run(ctx context.Context) error {
 		if err == nil || connect.IsFatal(err) || errors.Is(err, errReplaced) || errors.Is(err, errUnconfirmed) || time.Now().After(deadline) {
 			return err
 		}
+		pause := backoff.Next(20*time.Millisecond, time.Second)
 		if !retry.Sleep(ctx, pause/2+rand.N(pause)) {
 			return err
 		}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/internal/base/retry"
 	"barnabas/internal/clientkit/groupmember"
 	"barnabas/internal/connect/worker/assign"
 )
@@ -20,10 +21,10 @@ const followUpDelay = 50 * time.Millisecond
 type assignor struct {
 	mu sync.Mutex
 	// All other fields are guarded by mu.
-	memory   assign.Memory
-	followUp time.Duration
-	owners   map[assign.Job]string
-	waiting  []assign.Job
+	memory    assign.Memory
+	followUps retry.Backoff
+	owners    map[assign.Job]string
+	waiting   []assign.Job
 }
 
 // assign returns the encoded assignments by member id.
@@ -89,11 +90,11 @@ func (a *assignor) compute(version assign.Version, round assign.Round) ([]assign
 		revokes = revokes || len(change.Revoked) > 0
 	}
 	if !revokes {
-		a.followUp = 0
+		a.followUps = retry.Backoff{}
 		return outcome.Changes, outcome.Delay
 	}
-	a.followUp = min(cmp.Or(2*a.followUp, followUpDelay), time.Minute)
-	return outcome.Changes, min(a.followUp, cmp.Or(outcome.Delay, a.followUp))
+	followUp := a.followUps.Next(followUpDelay, time.Minute)
+	return outcome.Changes, min(followUp, cmp.Or(outcome.Delay, followUp))
 }
 
 // result returns the owners after the last round, and the jobs that wait for an absent worker.
@@ -108,7 +109,7 @@ func (a *assignor) forget() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.memory = assign.Memory{}
-	a.followUp = 0
+	a.followUps = retry.Backoff{}
 	a.owners = nil
 	a.waiting = nil
 }

@@ -170,7 +170,8 @@ func (j *job) runConnector() {
 // replaced means that a commit record was read.
 func (j *job) keepPlanning(ctx context.Context, replaced <-chan struct{}) {
 	log := j.w.Log.With("connector", j.id.Connector)
-	for backoff := firstPlanBackoff; ; {
+	var backoff retry.Backoff
+	for {
 		tasks, refresh, err := j.plan(ctx)
 		if err == nil && len(tasks) > store.MaxTasks {
 			j.report(Failed, fmt.Sprintf("the connector has planned %d tasks; the limit is %d", len(tasks), store.MaxTasks))
@@ -184,15 +185,15 @@ func (j *job) keepPlanning(ctx context.Context, replaced <-chan struct{}) {
 			j.report(Failed, err.Error())
 			return
 		case err != nil:
-			log.Warn("the connector cannot plan its tasks; retrying", "after", backoff, "err", err)
+			pause := backoff.Next(firstPlanBackoff, maxPlanBackoff)
+			log.Warn("the connector cannot plan its tasks; retrying", "after", pause, "err", err)
 			j.report(Restarting, err.Error())
-			if !retry.Sleep(ctx, backoff) {
+			if !retry.Sleep(ctx, pause) {
 				return
 			}
-			backoff = min(2*backoff, maxPlanBackoff)
 			continue
 		}
-		backoff = firstPlanBackoff
+		backoff = retry.Backoff{}
 		j.report(Running, "")
 		j.publish(ctx, tasks)
 		if !j.awaitRefresh(ctx, refresh, replaced, tasks) {
@@ -247,17 +248,19 @@ func hasTasks(c *store.Connector, tasks []map[string]string) bool {
 
 // publish has the leader write the tasks if they are new. It retries until ctx ends.
 func (j *job) publish(ctx context.Context, tasks []map[string]string) {
-	for backoff := firstPublishBackoff; !hasTasks(j.w.configs.Snapshot().Connectors[j.id.Connector], tasks); backoff = min(2*backoff, maxPublishBackoff) {
+	var backoff retry.Backoff
+	for !hasTasks(j.w.configs.Snapshot().Connectors[j.id.Connector], tasks) {
 		err := j.w.publishTasks(ctx, j.id.Connector, j.version, tasks)
 		if err == nil || ctx.Err() != nil {
 			break
 		}
+		pause := backoff.Next(firstPublishBackoff, maxPublishBackoff)
 		// Shorter outages are normal while the leader changes.
-		if backoff == maxPublishBackoff {
+		if pause == maxPublishBackoff {
 			j.w.Log.Warn("cannot publish task configurations; retrying", "connector", j.id.Connector, "err", err)
 			j.report(Restarting, "cannot publish the task configurations: "+err.Error())
 		}
-		if !retry.Sleep(ctx, backoff) {
+		if !retry.Sleep(ctx, pause) {
 			return
 		}
 	}

@@ -28,7 +28,8 @@ func (w *worker) prepareTopics(ctx context.Context) (err error) {
 
 // retryWhileUnavailable repeats a step of the worker's start until it succeeds or fails for good.
 func (w *worker) retryWhileUnavailable(ctx context.Context, step func(context.Context) error) error {
-	for pause := 5 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+	var backoff retry.Backoff
+	for {
 		attempt, cancel := context.WithTimeout(ctx, attemptTimeout)
 		err := step(attempt)
 		cancel()
@@ -40,7 +41,7 @@ func (w *worker) retryWhileUnavailable(ctx context.Context, step func(context.Co
 		default:
 			return err
 		}
-		if !retry.Sleep(ctx, pause) {
+		if !backoff.Sleep(ctx, 5*time.Millisecond, time.Second) {
 			return ctx.Err()
 		}
 	}

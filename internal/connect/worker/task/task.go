@@ -255,10 +255,10 @@ func (t *Task) publishLocked() {
 	}
 }
 
-// backoff yields pauses that double.
-type backoff struct{ last time.Duration }
+// backoff yields pauses that double, each up to a fifth shorter.
+type backoff struct{ delays retry.Backoff }
 
 func (b *backoff) next(limit time.Duration) time.Duration {
-	b.last = min(max(2*b.last, firstBackoff), max(limit, time.Millisecond))
-	return b.last - rand.N(b.last/5+1)
+	pause := b.delays.Next(firstBackoff, max(limit, time.Millisecond))
+	return pause - rand.N(pause/5+1)
 }

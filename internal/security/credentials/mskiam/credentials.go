@@ -51,18 +51,16 @@ func newCredentialChain(c login.IAM, log *slog.Logger) *credentialChain {
 
 // retrieve tries the sources until one has credentials, the retries are used up or ctx is done.
 func (c *credentialChain) retrieve(ctx context.Context) (aws.Credentials, error) {
-	backoff := firstBackoff
 	for retries := 0; ; retries++ {
 		keys, err := c.trySources(ctx)
 		if err == nil {
 			c.logIdentity(ctx, keys)
 			return keys, nil
 		}
-		backoff = min(backoff, c.config.MaxBackoff)
+		backoff := retry.Delay(retries+1, firstBackoff, c.config.MaxBackoff)
 		if retries == c.config.MaxRetries || !retry.Sleep(ctx, rand.N(backoff+1)) {
 			return aws.Credentials{}, err
 		}
-		backoff *= 2
 	}
 }
 

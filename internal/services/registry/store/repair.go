@@ -49,8 +49,8 @@ func (s *Store) awaitOtherRegistry(ctx context.Context) {
 	if s.config.ReadOnly || !s.otherRegistryRuns(ctx) {
 		return
 	}
-	for pause := 100 * time.Millisecond; retry.Sleep(ctx, pause) && s.otherRegistryRuns(ctx); {
-		pause = min(2*pause, repairPause)
+	var backoff retry.Backoff
+	for backoff.Sleep(ctx, 100*time.Millisecond, repairPause) && s.otherRegistryRuns(ctx) {
 	}
 }
 

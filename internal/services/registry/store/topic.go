@@ -24,7 +24,8 @@ const (
 
 // awaitCluster runs a step of the start, and repeats it while the cluster is unavailable.
 func (s *Store) awaitCluster(ctx context.Context, step func(context.Context) error) error {
-	for pause := 5 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+	var backoff retry.Backoff
+	for {
 		attempt, cancel := context.WithTimeout(ctx, attemptTimeout)
 		err := step(attempt)
 		cancel()
@@ -38,7 +39,7 @@ func (s *Store) awaitCluster(ctx context.Context, step func(context.Context) err
 		default:
 			return err
 		}
-		retry.Sleep(ctx, pause)
+		backoff.Sleep(ctx, 5*time.Millisecond, time.Second)
 	}
 }
 

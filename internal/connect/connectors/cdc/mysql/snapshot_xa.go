@@ -35,10 +35,9 @@ var (
 func (n *snapshot) beginOutsideXA() error {
 	deadline := time.Now().Add(n.config.common.LockTimeout)
 	err := n.tryBegin()
-	wait := xaFirstWait
+	var backoff retry.Backoff
 	for errors.Is(err, errPreparedXA) && n.readsRows() && time.Now().Before(deadline) && n.server.ctx.Err() == nil {
-		retry.Sleep(n.server.ctx, min(wait, time.Until(deadline)))
-		wait = min(2*wait, xaLongestWait)
+		retry.Sleep(n.server.ctx, min(backoff.Next(xaFirstWait, xaLongestWait), time.Until(deadline)))
 		err = n.tryBegin()
 	}
 	switch {

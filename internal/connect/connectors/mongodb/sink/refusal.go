@@ -11,6 +11,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/x/bsonx/bsoncore"
 
 	"barnabas/connect"
+	"barnabas/internal/base/retry"
 	"barnabas/internal/connect/drivers/mongoconn"
 )
 
@@ -26,7 +27,7 @@ const (
 // refusalRetries is how often a record is sent again if its refusal is in doubt, after waits of 1, 2 and 4 seconds.
 const refusalRetries = 3
 
-func refusalBackoff(n int) time.Duration { return time.Second << min(n-1, 4) }
+func refusalBackoff(n int) time.Duration { return retry.Delay(n, time.Second, 16*time.Second) }
 
 // blame says whose fault a write error is.
 type blame int
