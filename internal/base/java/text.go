@@ -1,8 +1,6 @@
 package java
 
 import (
-	"crypto/rand"
-	"fmt"
 	"unicode/utf8"
 )
 
@@ -49,13 +47,4 @@ func brokenPrefix(b []byte) int {
 		n++
 	}
 	return n
-}
-
-// RandomUUID returns a random id as java.util.UUID writes it.
-func RandomUUID() string {
-	var b [16]byte
-	_, _ = rand.Read(b[:]) // never fails
-	b[6] = b[6]&0x0f | 0x40
-	b[8] = b[8]&0x3f | 0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 }

@@ -28,6 +28,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+	"uuid"
 
 	"barnabas/internal/base/httpclient"
 	"barnabas/internal/formats/schemas"
@@ -135,7 +136,7 @@ func (c *Client) fetchID(ctx context.Context, id int32, subject string) (*Schema
 // ByGUID returns the schema of a GUID.
 func (c *Client) ByGUID(ctx context.Context, guid [16]byte) (*Schema, error) {
 	return c.cache.get(cacheKey{kind: byGUID, guid: guid}, 0, func() (*Schema, error) {
-		return c.fetch(ctx, fmt.Sprintf("/schemas/guids/%x-%x-%x-%x-%x", guid[:4], guid[4:6], guid[6:8], guid[8:10], guid[10:]), stored{})
+		return c.fetch(ctx, "/schemas/guids/"+uuid.UUID(guid).String(), stored{})
 	})
 }
 

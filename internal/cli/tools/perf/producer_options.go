@@ -2,8 +2,8 @@ package perf
 
 import (
 	"cmp"
+	"uuid"
 
-	"barnabas/internal/base/java"
 	"barnabas/internal/cli/argparse"
 	"barnabas/internal/cli/tool"
 )
@@ -157,7 +157,7 @@ func (p *producerPerf) properties(parser *argparse.Tool, args *argparse.Args) er
 		props["transactional.id"] = id
 	}
 	if props["transactional.id"] == "" && given {
-		props["transactional.id"] = "performance-producer-" + java.RandomUUID()
+		props["transactional.id"] = "performance-producer-" + uuid.NewV4().String()
 	}
 	if p.transactional = props["transactional.id"] != ""; p.transactional && !given {
 		duration = 3000

@@ -7,9 +7,9 @@ import (
 	"log/slog"
 	"slices"
 	"time"
+	"uuid"
 
 	"barnabas/connect"
-	"barnabas/internal/base/java"
 )
 
 // Version is the release of Debezium whose event format the connectors write. It is the value of source.version.
@@ -99,7 +99,7 @@ func NewEmitter(ctx context.Context, task connect.SourceTask, config *Config, co
 		task.WarnOnce(warning)
 	}
 	if config.headers {
-		for _, h := range [][2]string{{"connectorLogicalName", config.TopicPrefix}, {"taskId", "0"}, {"connectorName", connector.Name}, {"runId", java.RandomUUID()}} {
+		for _, h := range [][2]string{{"connectorLogicalName", config.TopicPrefix}, {"taskId", "0"}, {"connectorName", connector.Name}, {"runId", uuid.NewV4().String()}} {
 			e.headers = append(e.headers, connect.Header{Key: "__debezium.context." + h[0], Value: connect.StringValue(h[1]).As(connect.Primitive(connect.String, false))})
 		}
 	}

@@ -3,8 +3,7 @@ package unavailable
 import (
 	"crypto/md5"
 	"encoding/base64"
-	"encoding/hex"
-	"strings"
+	"uuid"
 
 	"barnabas/connect"
 )
@@ -50,7 +49,7 @@ func isUUID(v connect.Value, placeholder string) bool {
 	id := md5.Sum([]byte(placeholder))
 	id[6] = id[6]&0x0f | 0x30
 	id[8] = id[8]&0x3f | 0x80
-	return strings.ReplaceAll(v.Text(), "-", "") == hex.EncodeToString(id[:])
+	return v.Text() == uuid.UUID(id).String()
 }
 
 // isNumbers matches an array with one integer for each byte of the placeholder.

@@ -2,13 +2,13 @@ package parquet
 
 import (
 	"encoding/base64"
-	"encoding/hex"
 	"errors"
 	"math"
 	"math/big"
 	"strconv"
 	"strings"
 	"unicode/utf8"
+	"uuid"
 
 	"barnabas/connect"
 	"barnabas/internal/connect/convert/codec"
@@ -201,14 +201,12 @@ func (e *Encoder) toBytes(kind Kind, v connect.Value) ([]byte, error) {
 	switch {
 	case kind != UUID:
 		grown, err = base64.StdEncoding.AppendDecode(grown, b)
-	case len(b) != 36 || b[8] != '-' || b[13] != '-' || b[18] != '-' || b[23] != '-':
+	case len(b) != 36:
 		err = errText
 	default:
-		for _, part := range [...][]byte{b[:8], b[9:13], b[14:18], b[19:23], b[24:]} {
-			if err == nil {
-				grown, err = hex.AppendDecode(grown, part)
-			}
-		}
+		var id uuid.UUID
+		err = id.UnmarshalText(b)
+		grown = append(grown, id[:]...)
 	}
 	if err != nil {
 		return nil, errText

@@ -4,13 +4,13 @@ package avro
 
 import (
 	"encoding/binary"
-	"encoding/hex"
 	"fmt"
 	"math"
 	"math/big"
 	"strconv"
 	"strings"
 	"time"
+	"uuid"
 
 	"barnabas/internal/formats/schemas/limits"
 )
@@ -157,14 +157,12 @@ func parseDuration(text string) ([]byte, error) {
 }
 
 func appendUUID(dst, b []byte) []byte {
-	return fmt.Appendf(dst, `"%x-%x-%x-%x-%x"`, b[:4], b[4:6], b[6:8], b[8:10], b[10:])
+	return strconv.AppendQuote(dst, uuid.UUID(b).String())
 }
 
 func parseUUID(text string) ([]byte, error) {
-	if len(text) == 36 && text[8] == '-' && text[13] == '-' && text[18] == '-' && text[23] == '-' {
-		if content, err := hex.DecodeString(strings.Replace(text, "-", "", 4)); err == nil {
-			return content, nil
-		}
+	if id, err := uuid.Parse(text); err == nil && len(text) == len(exampleUUID) {
+		return id[:], nil
 	}
 	return nil, fmt.Errorf("%s is not a UUID of the form %q", limits.Quote(text), exampleUUID)
 }

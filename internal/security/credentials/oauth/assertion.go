@@ -10,10 +10,10 @@ import (
 	"fmt"
 	"strings"
 	"time"
+	"uuid"
 
 	"github.com/go-jose/go-jose/v4"
 
-	"barnabas/internal/base/java"
 	"barnabas/internal/security/credentials/keystore"
 )
 
@@ -105,7 +105,7 @@ func (s *Signer) claims(t template, now time.Time) map[string]any {
 	claims["nbf"] = now.Add(-s.Backdate).Unix()
 	claims["exp"] = now.Add(s.Lifetime).Unix()
 	if s.IncludeID {
-		claims["jti"] = java.RandomUUID()
+		claims["jti"] = uuid.NewV4().String()
 	}
 	return claims
 }

@@ -6,10 +6,10 @@ import (
 	"crypto/md5"
 	"encoding/binary"
 	"encoding/json"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"uuid"
 
 	"barnabas/internal/formats/schemas"
 	"barnabas/internal/formats/schemas/avro"
@@ -135,9 +135,7 @@ func (d *Definition) digestWith(rules []byte) []byte {
 	return sum[:]
 }
 
-func formatGUID(b []byte) string {
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
-}
+func formatGUID(b []byte) string { return uuid.UUID(b).String() }
 
 // Version is one version of a subject, and the value of its record. It is immutable once it is
 // in a State.

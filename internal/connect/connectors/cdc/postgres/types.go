@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"uuid"
 
 	"barnabas/connect"
 	"barnabas/internal/connect/connectors/cdc"
@@ -380,7 +381,7 @@ func (m *types) placeholderOf(t *dataType, schema *connect.Schema) connect.Value
 		sum := md5.Sum(m.placeholder)
 		sum[6] = sum[6]&0x0f | 0x30
 		sum[8] = sum[8]&0x3f | 0x80
-		elements = append(elements, connect.StringValue(fmt.Sprintf("%x-%x-%x-%x-%x", sum[:4], sum[4:6], sum[6:8], sum[8:10], sum[10:])))
+		elements = append(elements, connect.StringValue(uuid.UUID(sum).String()))
 	case "timestamptz", "timetz":
 		return connect.Value{} // consumers parse the elements as times
 	case "int4":

@@ -2,13 +2,13 @@ package rowbinary
 
 import (
 	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
 	"time"
+	"uuid"
 
 	"barnabas/connect"
 	"barnabas/internal/base/java/javadate"
@@ -186,14 +186,12 @@ func appendUUID(dst []byte, v connect.Value) ([]byte, error) {
 	switch b := v.Bytes(); {
 	case len(b) == 16 && v.Type() == connect.Bytes:
 		dst = append(dst, b...)
-	case len(b) == 36 && b[8] == '-' && b[13] == '-' && b[18] == '-' && b[23] == '-':
-		for _, digits := range [...][]byte{b[:8], b[9:13], b[14:18], b[19:23], b[24:]} {
-			var err error
-			dst, err = hex.AppendDecode(dst, digits)
-			if err != nil {
-				return nil, errUUID
-			}
+	case len(b) == 36:
+		var id uuid.UUID
+		if id.UnmarshalText(b) != nil {
+			return nil, errUUID
 		}
+		dst = append(dst, id[:]...)
 	default:
 		return nil, errUUID
 	}

@@ -1,16 +1,14 @@
 package sink
 
 import (
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"strconv"
 	"strings"
+	"uuid"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
 	"go.mongodb.org/mongo-driver/v2/x/bsonx/bsoncore"
-
-	"barnabas/internal/base/java"
 )
 
 // The values of document.id.strategy.
@@ -49,7 +47,7 @@ func (p *plan) id(d *draft) (value, error) {
 	case objectID:
 		return d.newObjectID(), nil
 	case randomUUID:
-		id := d.text(java.RandomUUID())
+		id := d.text(uuid.NewV4().String())
 		if p.uuidFormat == "string" {
 			return id, nil
 		}
@@ -115,14 +113,11 @@ func (d *draft) uuid(id value) (value, error) {
 		return id, nil
 	}
 	text, _ := id.text()
-	if len(text) == 36 && text[8] == '-' && text[13] == '-' && text[18] == '-' && text[23] == '-' {
-		text = strings.ReplaceAll(text, "-", "")
-	}
-	raw, err := hex.DecodeString(text)
-	if err != nil || len(raw) != 16 {
+	raw, err := uuid.Parse(text)
+	if err != nil || len(text) > 36 {
 		return value{}, errors.New("the _id is not a UUID")
 	}
 	start := len(d.buf)
-	d.buf = bsoncore.AppendBinary(d.buf, bson.TypeBinaryUUID, raw)
+	d.buf = bsoncore.AppendBinary(d.buf, bson.TypeBinaryUUID, raw[:])
 	return d.since(start, bsoncore.TypeBinary), nil
 }
