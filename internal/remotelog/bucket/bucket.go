@@ -1,7 +1,6 @@
 package bucket
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -120,19 +119,6 @@ func (b *Bucket) List(ctx context.Context, begin string) iter.Seq2[objectstore.E
 // PutObject writes an object that is not part of a segment, such as "_backup/index".
 func (b *Bucket) PutObject(ctx context.Context, name string, data []byte) error {
 	return b.put(ctx, b.layout.Prefix+name, objectstore.Body{data})
-}
-
-// CreateObject is a PutObject that fails with objectstore.ErrExists if an object with other content
-// has the name. It needs a store with conditional writes.
-func (b *Bucket) CreateObject(ctx context.Context, name string, data []byte) error {
-	key := b.layout.Prefix + name
-	err := b.store.Put(ctx, key, objectstore.Body{data}, objectstore.PutOptions{IfAbsent: true})
-	if errors.Is(err, objectstore.ErrExists) {
-		if stored, getErr := b.store.Get(ctx, key, int64(len(data))); getErr == nil && bytes.Equal(stored, data) {
-			return nil
-		}
-	}
-	return objectError(key, err)
 }
 
 // GetObject reads an object of at most limit bytes.

@@ -192,8 +192,6 @@ func TestListedNamesLeadToManifests(t *testing.T) {
 	b, _ := v.load()
 	ctx := t.Context()
 	want(t, b.PutObject(ctx, "_backup/1/index", []byte("a")), nil)
-	want(t, b.CreateObject(ctx, "_backup/1/index", []byte("a")), nil)
-	want(t, b.CreateObject(ctx, "_backup/1/index", []byte("b")), objectstore.ErrExists)
 	var found []string
 	for entry, err := range b.List(ctx, "") {
 		want(t, err, nil)
