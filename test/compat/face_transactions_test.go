@@ -225,7 +225,7 @@ func transactionsDescribed(t *testing.T, f face) {
 	if o := d[f.name("t")]; o.State != "Ongoing" || o.Started.IsZero() || len(o.Partitions) != 1 || o.Timeout.Seconds() != 60 {
 		t.Fatalf("%+v", o)
 	}
-	listed, err := admin.ListTransactions(testwait.Context(f.t), client.TransactionFilter{})
+	listed, err := admin.ListTransactions(testwait.Context(f.t), kafkaclient.TransactionFilter{})
 	f.must(err)
 	found := false
 	for _, l := range listed {
