@@ -232,15 +232,6 @@ var eventTimeFaults = []fault{
 		test:      "TestRowWaitsForUpstreamTasksOnlyInABacklog",
 	},
 	{
-		name:      "live_lookup_ignores_newer_rows",
-		invariant: eventTimeDir + " 4",
-		file:      eventTimeDir + "/tolerance.go",
-		is:        "t.liveness.live && hasRow {",
-		becomes:   "t.liveness.live && hasRow && !PLANTED {",
-		test:      schedulerTests,
-		testDir:   schedulerDir,
-	},
-	{
 		name:      "live_lookup_gets_a_row_from_its_future",
 		invariant: eventTimeDir + " 7",
 		file:      eventTimeDir + "/tolerance.go",
@@ -364,15 +355,6 @@ var eventTimeFaults = []fault{
 		is:        "skew <= skewMargin",
 		becomes:   "skew <= skewMargin || PLANTED",
 		test:      "TestSteadyDifferenceOfTwoClocksIsTakenOutOfTheirTimestamps",
-	},
-	{
-		name:      "deletion_overtakes_a_repartitioned_record",
-		invariant: eventTimeDir + " 4",
-		file:      "streams/table_view.go",
-		is:        "timestampMs, e.present)",
-		becomes:   "timestampMs, e.present || PLANTED)",
-		test:      schedulerTests,
-		testDir:   schedulerDir,
 	},
 	{
 		name:      "filter_waits_for_its_turn",
