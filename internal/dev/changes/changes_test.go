@@ -3,35 +3,14 @@ package main
 import (
 	"io/fs"
 	"os"
-	"reflect"
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"barnabas/internal/dev/gitdiff"
 )
 
 var repository = os.DirFS("../../..")
-
-func TestDiffGivesTheChangedLines(t *testing.T) {
-	got := parseDiff(`diff --git a/x.go a/x.go
---- a/x.go
-+++ a/x.go
-@@ -3 +3 @@ func f() {
--old
-+@@ -1 +100 @@
-@@ -7,0 +8,2 @@
-+one
-+two
-@@ -20,2 +21,0 @@
--one
--two
-diff --git a/testdata/my file.gz a/testdata/my file.gz
-Binary files a/testdata/my file.gz and a/testdata/my file.gz differ
-`)
-	want := changes{"a/x.go": {{3, 3}, {8, 9}, {21, 21}}, "a/testdata/my file.gz": nil}
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
-}
 
 func TestGuardsNameWhatIsThere(t *testing.T) {
 	for dir, packages := range parseGuards(guardsText) {
@@ -61,7 +40,7 @@ func TestPackagesThatGuardAChange(t *testing.T) {
 		"suite/s/s.go":          "",
 		"README.md":             "",
 	} {
-		if got := strings.Join(guardingPackages(tree, elsewhere, changes{file: nil}), " "); got != want {
+		if got := strings.Join(guardingPackages(tree, elsewhere, gitdiff.Changes{file: nil}), " "); got != want {
 			t.Errorf("%s: got %q, want %q", file, got, want)
 		}
 	}
@@ -73,7 +52,7 @@ func TestCommandsAndTheRestoreAreGuardedByTheirScenarios(t *testing.T) {
 		"internal/backup/restore/offsets.go":      "./internal/cli/tools/backups",
 		"streams/internal/eventtime/watermark.go": "./streams/internal/backlogtest",
 	} {
-		if got := strings.Join(guardingPackages(repository, parseGuards(guardsText), changes{file: nil}), " "); !strings.Contains(got, want) {
+		if got := strings.Join(guardingPackages(repository, parseGuards(guardsText), gitdiff.Changes{file: nil}), " "); !strings.Contains(got, want) {
 			t.Errorf("%s: %q lacks %s", file, got, want)
 		}
 	}
@@ -93,16 +72,16 @@ func helper() {}
 	}
 	for _, c := range []struct {
 		name    string
-		changed changes
+		changed gitdiff.Changes
 		want    string
 	}{
-		{"the last line of a test", changes{"a/a_test.go": {{4, 4}}}, "a ^(TestOne)$"},
-		{"an import and the first line of a test", changes{"a/a_test.go": {{2, 2}, {5, 5}}}, "a ^(TestTwo)$"},
-		{"a helper", changes{"a/a_test.go": {{7, 7}}}, "a ^(TestOne|TestTwo)$"},
-		{"a new file", changes{"a/a_test.go": {wholeFile}}, "a ^(TestOne|TestTwo)$"},
-		{"a file without tests", changes{"a/a_test.go": {{4, 4}}, "a/main_test.go": {{2, 2}}}, "a ^(.*)$"},
-		{"test data", changes{"a/testdata/script": nil}, "a ^(.*)$"},
-		{"a deleted file and the product", changes{"a/gone_test.go": {{0, 0}}, "a/a.go": {wholeFile}}, ""},
+		{"the last line of a test", gitdiff.Changes{"a/a_test.go": {{First: 4, Last: 4}}}, "a ^(TestOne)$"},
+		{"an import and the first line of a test", gitdiff.Changes{"a/a_test.go": {{First: 2, Last: 2}, {First: 5, Last: 5}}}, "a ^(TestTwo)$"},
+		{"a helper", gitdiff.Changes{"a/a_test.go": {{First: 7, Last: 7}}}, "a ^(TestOne|TestTwo)$"},
+		{"a new file", gitdiff.Changes{"a/a_test.go": {gitdiff.WholeFile()}}, "a ^(TestOne|TestTwo)$"},
+		{"a file without tests", gitdiff.Changes{"a/a_test.go": {{First: 4, Last: 4}}, "a/main_test.go": {{First: 2, Last: 2}}}, "a ^(.*)$"},
+		{"test data", gitdiff.Changes{"a/testdata/script": nil}, "a ^(.*)$"},
+		{"a deleted file and the product", gitdiff.Changes{"a/gone_test.go": {{First: 0, Last: 0}}, "a/a.go": {gitdiff.WholeFile()}}, ""},
 	} {
 		lines, err := changedTests(tree, c.changed)
 		if got := strings.Join(lines, "\n"); err != nil || got != c.want {

@@ -7,6 +7,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"barnabas/internal/dev/gitdiff"
 )
 
 //go:embed guards.txt
@@ -31,7 +33,7 @@ func parseGuards(text string) guards {
 
 // guardingPackages returns the packages of the root module whose tests guard the changed files, as
 // arguments of go test. A change of tests alone concerns only their own package.
-func guardingPackages(tree fs.FS, elsewhere guards, changed changes) []string {
+func guardingPackages(tree fs.FS, elsewhere guards, changed gitdiff.Changes) []string {
 	found := map[string]bool{}
 	for file := range changed {
 		dir, isTestData := packageOf(file)

@@ -6,8 +6,7 @@
 //
 // Files:
 //
-//	main.go    the command line, and the calls of git
-//	diff.go    the changed lines of each file
+//	main.go    the command line
 //	guards.go  which packages guard a directory, by guards.txt
 //	tests.go   which tests a changed line belongs to
 package main
@@ -15,8 +14,8 @@ package main
 import (
 	"fmt"
 	"os"
-	"os/exec"
-	"strings"
+
+	"barnabas/internal/dev/gitdiff"
 )
 
 func main() {
@@ -31,7 +30,7 @@ func main() {
 }
 
 func run(kind, commit string) error {
-	changed, err := changesSince(commit)
+	changed, err := gitdiff.Since(commit)
 	if err != nil {
 		return err
 	}
@@ -46,31 +45,4 @@ func run(kind, commit string) error {
 		fmt.Println(line)
 	}
 	return err
-}
-
-// changesSince returns what differs from a commit, including the files that git does not track yet.
-func changesSince(commit string) (changes, error) {
-	diff, err := git("diff", "--unified=0", "--no-renames", "--no-prefix", "--no-color", "--no-ext-diff", commit, "--")
-	if err != nil {
-		return nil, err
-	}
-	untracked, err := git("ls-files", "--others", "--exclude-standard")
-	if err != nil {
-		return nil, err
-	}
-	changed := parseDiff(diff)
-	for name := range strings.Lines(untracked) {
-		changed[strings.TrimSpace(name)] = []lineRange{wholeFile}
-	}
-	return changed, nil
-}
-
-func git(args ...string) (string, error) {
-	command := exec.Command("git", args...)
-	command.Stderr = os.Stderr
-	out, err := command.Output()
-	if err != nil {
-		return "", fmt.Errorf("git %s: %w", args[0], err)
-	}
-	return string(out), nil
 }

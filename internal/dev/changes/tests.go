@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"barnabas/internal/dev/gitdiff"
 )
 
 // anyTest matches the name of every test.
@@ -20,7 +22,7 @@ var testName = regexp.MustCompile(`^(Test|Fuzz|Example)`)
 // changedTests returns a line "DIRECTORY PATTERN" for each package with added or edited tests. A changed
 // helper or table counts as an edit of the tests in its file. If that file has none, or if test data has
 // changed, all tests of the package count.
-func changedTests(tree fs.FS, changed changes) (lines []string, err error) {
+func changedTests(tree fs.FS, changed gitdiff.Changes) (lines []string, err error) {
 	names := map[string][]string{} // by directory
 	for file, ranges := range changed {
 		dir, isTestData := packageOf(file)
@@ -48,7 +50,7 @@ func changedTests(tree fs.FS, changed changes) (lines []string, err error) {
 }
 
 // testsOfFile returns the tests to which some lines of a file belong. A deleted file has none.
-func testsOfFile(tree fs.FS, file string, ranges []lineRange) ([]string, error) {
+func testsOfFile(tree fs.FS, file string, ranges []gitdiff.Lines) ([]string, error) {
 	source, err := fs.ReadFile(tree, file)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
@@ -64,8 +66,8 @@ func testsOfFile(tree fs.FS, file string, ranges []lineRange) ([]string, error) 
 	var all, edited []string
 	helperEdited := false
 	for _, declaration := range parsed.Decls {
-		lines := lineRange{first: positions.Position(declaration.Pos()).Line, last: positions.Position(declaration.End()).Line}
-		isEdited := slices.ContainsFunc(ranges, lines.overlaps)
+		lines := gitdiff.Lines{First: positions.Position(declaration.Pos()).Line, Last: positions.Position(declaration.End()).Line}
+		isEdited := slices.ContainsFunc(ranges, lines.Overlaps)
 		name, isTest := nameOfTest(declaration)
 		if isTest {
 			all = append(all, name)
