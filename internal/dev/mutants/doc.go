@@ -8,6 +8,9 @@
 //	go test ./internal/dev/mutants -plant -timeout 3h           every fault is found
 //	go test ./internal/dev/mutants -plant -run 'Found/streams'  those of one area
 //
+// A listed fault is written together with its test, so it cannot reveal a missing one. The command in
+// the directory operands does that: it changes every condition of a package mechanically.
+//
 // The coordinators and the simulation have their own, which search with seeds.
 //
 // The gate also checks that each numbered invariant of Connect, Streams, the schema registry and security has a
