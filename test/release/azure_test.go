@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/internal/base/testwait"
 	"barnabas/test/kit"
 )
 
@@ -41,9 +42,10 @@ func TestReleasedObjectsOnAzure(t *testing.T) {
 		appendToTiered(t, node)
 		expectVerifiedStore(t, b, node)
 		// Only the release's backup has the topic items, which the release deleted afterwards.
-		backup := a.backUp(b, node)
-		verifyBackup(t, b, backup)
-		restore(t, b, node, backup, "--topic", "items")
+		backup := a.startBackup(b, node)
+		check(t, backup.Kill())
+		verifyBackup(t, b, backup.Properties())
+		restore(t, b, node, backup.Properties(), "--topic", "items")
 		expectValues(t, node, "items", items(1, 2)...)
 		expectNoDamage(t, node)
 	})
@@ -72,12 +74,10 @@ func (a azure) prepareNode(b *kit.Barnabas) *kit.Node {
 	return prepareTieredNode(a.t, b, a.t.TempDir(), kit.TieredContainer(a.endpoint, azureContainer, 1), "tiered/")
 }
 
-// backUp writes a restore point, and returns the file that names the backup's store.
-func (a azure) backUp(b *kit.Barnabas, node *kit.Node) (properties string) {
+// startBackup returns when the backup has written a restore point. Its file of properties names the store.
+func (a azure) startBackup(b *kit.Barnabas, node *kit.Node) *kit.Service {
 	keys := slices.DeleteFunc(kit.TieredContainer(a.endpoint, azureContainer, 1), func(key string) bool { return !strings.HasPrefix(key, "rsm.config.storage.") })
-	backup := startBackup(a.t, b, node, append(keys, "rsm.config.key.prefix=backup/", keepAllPoints)...)
-	check(a.t, backup.Kill())
-	return backup.Properties()
+	return startBackup(a.t, b, node, append(keys, "rsm.config.key.prefix=backup/", keepAllPoints)...)
 }
 
 func recordAzure(t *testing.T, b *kit.Barnabas, archive string) {
@@ -93,9 +93,12 @@ func recordAzure(t *testing.T, b *kit.Barnabas, archive string) {
 	for _, item := range items(1, 2) {
 		produceValue(t, node, "items", item)
 	}
-	a.backUp(b, node)
+	// A deletion while the backup is down would count as a loss.
+	backup := a.startBackup(b, node)
 	_, err := admin.DeleteTopic(t.Context(), "items")
 	check(t, err)
+	testwait.Contains(t, func() string { return request(t, backup, "GET /status", "") }, `"topics":1,`)
+	check(t, backup.Kill())
 	expectVerifiedStore(t, b, node)
 	check(t, node.Stop())
 	a.download(filepath.Join(node.Dir, blobsDirectory))

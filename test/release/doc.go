@@ -26,6 +26,9 @@
 //	tiered_test.go           tiered topics and their remote segments
 //	backup_test.go           what cluster backup writes into the same store
 //	restore_points_test.go   the journal of barnabas backup; interrupted_restore_test.go resumes restores from it
+//	repaired_backup_test.go  a backup in which a lost object was copied again
+//	standby_test.go          a standby that is following, and one that is half promoted
+//	margins_test.go          the offset margins of an unfinished restore
 //	azure_test.go            remote segments and a backup on Azure Blob Storage
 //	groups_test.go           a share group (share_group_test.go) and a streams group (streams_group_test.go)
 //	registry_test.go         the topic _schemas
@@ -34,6 +37,7 @@
 //	                         mongodb_test.go and rabbitmq_test.go
 //	clickhouse_test.go       the plan of a ClickHouse sink whose insert is in doubt
 //	profiles_test.go         the profiles of the command line
+//	secrets_test.go          the Secrets of the Helm chart; secrets_pod_test.go runs their keeper as in a pod
 //	streams_test.go          a Streams state directory and its changelogs
 //	state_test.go            what these tests share
 //	archive_test.go          archives with extended attributes

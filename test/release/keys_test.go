@@ -120,7 +120,7 @@ var literalDefault = regexp.MustCompile("^(`[^`]*`|[0-9][0-9,]*( [A-Za-z]+)?)$")
 func documentedDefaults(t *testing.T) (facts []string) {
 	for _, page := range []string{
 		"reference/http-services", "security/http", "registry/running", "rest-proxy/running", "console/setup", "streams/running",
-		"registry/api", "console/sign-in", "operate/tiered-storage", "operate/backup",
+		"registry/api", "console/sign-in", "operate/tiered-storage", "operate/backup", "operate/backup-monitoring", "operate/standby-monitoring",
 	} {
 		column := -1
 		for _, line := range readLines(t, pageOfDefaults(t, page)) {
@@ -157,6 +157,7 @@ var serviceModes = map[string][][]string{
 	"rest-proxy":          {{"authentication.method=BASIC"}, {"authentication.method=KAFKA"}},
 	"console":             {{"authentication.method=BASIC"}, {"authentication.method=KAFKA"}, {"authentication.method=OIDC"}},
 	"backup":              {{"authentication.method=BASIC"}},
+	"standby":             {{"authentication.method=BASIC"}},
 	"connect-distributed": {{"authentication.method=BASIC"}},
 	"connect-standalone":  {{"authentication.method=BASIC"}},
 }

@@ -30,6 +30,7 @@ var (
 		{"0.2", "e911f70"},
 		{"0.3", "5bd11fac"},
 		{"0.4", "c78d3718"},
+		{"0.5", "b5cf7162"},
 	}
 	// platformReleases are those with replication, security, the services and Streams.
 	platformReleases = since("0.2")

@@ -34,9 +34,13 @@ func TestServicesAreKept(t *testing.T) {
 	expectFacts(t, "console-clusters", since("0.3"), func(t *testing.T) []string { return consoleClusters(t, node, services) })
 	expectFacts(t, "connector-gauges", since("0.3"), connectorGauges)
 	expectFacts(t, "short-commands", since("0.4"), func(t *testing.T) []string { return shortCommandResults(t, node, services["schema-registry"]) })
-	backup := startBackup(t, binary(t), node, "store=file://"+t.TempDir())
+	store := backupStore{dir: t.TempDir()}
+	backup := startBackup(t, binary(t), node, "store="+store.url())
 	expectFacts(t, "backup-routes", since("0.4"), func(t *testing.T) []string { return serviceRoutes(t, backup) })
 	expectFacts(t, "backup-metrics", since("0.4"), func(t *testing.T) []string { return metricFacts(request(t, backup, "GET /metrics", "")) })
+	standby := follow(t, binary(t), startNewNode(t, binary(t)), store)
+	expectFacts(t, "standby-routes", since("0.5"), func(t *testing.T) []string { return serviceRoutes(t, standby) })
+	expectFacts(t, "standby-metrics", since("0.5"), func(t *testing.T) []string { return metricFacts(request(t, standby, "GET /metrics", "")) })
 }
 
 // consoleClusters starts a console with a named cluster, which refuses a key that it does not know.
