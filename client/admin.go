@@ -25,8 +25,8 @@ import (
 // Kafka's error codes in it.
 type Admin struct {
 	conn   *adminconn.Conn
-	engine *kgo.Client
-	kadm   *kadm.Client
+	engine adminconn.Engine
+	kadm   any // a *kadm.Client; see Engine
 	limit  time.Duration
 }
 
@@ -63,11 +63,11 @@ func NewAdmin(properties Properties, options ...Option) (*Admin, error) {
 	if err != nil {
 		return nil, err
 	}
-	conn := &adminconn.Conn{Engine: e, Controllers: controllers != "", Timeout: limit}
+	conn := &adminconn.Conn{Engine: adminconn.NewEngine(e), Controllers: controllers != "", Timeout: limit}
 	if s.OnAdminConn != nil {
 		s.OnAdminConn(conn)
 	}
-	return &Admin{conn: conn, engine: e, kadm: kadm.NewClient(e), limit: limit}, nil
+	return &Admin{conn: conn, engine: conn.Engine, kadm: kadm.NewClient(e), limit: limit}, nil
 }
 
 // Close closes the client's connections. Running calls fail with ErrClosed.
@@ -78,7 +78,10 @@ func (a *Admin) Close() error {
 
 // Engine returns the underlying franz-go admin client, for requests that Admin has no
 // method for, such as delegation tokens. It belongs to the Admin; do not close it.
-func (a *Admin) Engine() *kadm.Client { return a.kadm }
+//
+// Call it as Engine(). The type parameter is inferred, and spares the packages that do not call
+// this method from compiling the generic parts of franz-go.
+func (a *Admin) Engine[C *kadm.Client]() C { return a.kadm.(*kadm.Client) }
 
 // Validator has the cluster check changes without making them (validateOnly). Each method
 // fails as the Admin's method of the same name would.

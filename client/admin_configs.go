@@ -114,7 +114,7 @@ func (a *Admin) describeConfigsAt(ctx context.Context, node string, batch []Conf
 		for i, c := range r.Configs {
 			configs[i] = configEntry(c)
 		}
-		results.set(ConfigResource{kind: r.ResourceType, name: r.ResourceName}, configs, adminconn.ResponseError(r.ErrorCode, r.ErrorMessage))
+		setOutcome(results, ConfigResource{kind: r.ResourceType, name: r.ResourceName}, configs, adminconn.ResponseError(r.ErrorCode, r.ErrorMessage))
 	}
 	return results, nil
 }
@@ -166,7 +166,7 @@ func askConfigNodes[T any](resources []ConfigResource, nodeOf func(ConfigResourc
 	var all refusals
 	for i, node := range nodes {
 		for _, of := range batches[node] {
-			value, err := results[i].get(of, failed[i])
+			value, err := getOutcome(results[i], of, failed[i])
 			all.add(of.String(), err, "")
 			if err == nil {
 				values[of] = value
@@ -242,7 +242,7 @@ func (a *Admin) alterConfigs(ctx context.Context, mode changeMode, changes Confi
 			}
 			results := outcomes[ConfigResource, struct{}]{}
 			for _, r := range response.Resources {
-				results.set(ConfigResource{kind: r.ResourceType, name: r.ResourceName}, struct{}{}, adminconn.ResponseError(r.ErrorCode, r.ErrorMessage))
+				setOutcome(results, ConfigResource{kind: r.ResourceType, name: r.ResourceName}, struct{}{}, adminconn.ResponseError(r.ErrorCode, r.ErrorMessage))
 			}
 			return results, nil
 		})

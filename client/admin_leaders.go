@@ -8,14 +8,14 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/base/ptr"
 	"barnabas/internal/protocol/adminconn"
 )
 
-// outcomes holds a value or an error for each resource of a response.
+// outcomes holds a value or an error for each resource of a response. It has no methods, because
+// every package that uses an Admin would compile them again.
 type outcomes[K comparable, V any] map[K]outcome[V]
 
 type outcome[V any] struct {
@@ -23,10 +23,12 @@ type outcome[V any] struct {
 	err   error
 }
 
-func (o outcomes[K, V]) set(key K, value V, err error) { o[key] = outcome[V]{value: value, err: err} }
+func setOutcome[K comparable, V any](o outcomes[K, V], key K, value V, err error) {
+	o[key] = outcome[V]{value: value, err: err}
+}
 
-// get returns the outcome of a resource. requestErr is the error of the whole request.
-func (o outcomes[K, V]) get(key K, requestErr error) (V, error) {
+// getOutcome returns the outcome of a resource. requestErr is the error of the whole request.
+func getOutcome[K comparable, V any](o outcomes[K, V], key K, requestErr error) (V, error) {
 	r, ok := o[key]
 	switch {
 	case requestErr != nil:
@@ -42,19 +44,19 @@ func (o outcomes[K, V]) get(key K, requestErr error) (V, error) {
 const unknownPartitionGrace = time.Second
 
 // leaderRequest sends one request about partitions, which are sorted, to their leader.
-type leaderRequest[T any] func(ctx context.Context, leader *kgo.Broker, partitions []TopicPartition) (outcomes[TopicPartition, T], error)
+type leaderRequest[T any] func(ctx context.Context, leader kmsg.Requestor, partitions []TopicPartition) (outcomes[TopicPartition, T], error)
 
 // askLeaders calls send for the leaders of partitions, in parallel, and settles each
 // partition alone. One that has no leader or fails with a retriable error is tried again
 // with fresh metadata until ctx ends, and then fails with ErrTimeout. The error joins a
 // ResourceError for each partition that failed.
-func askLeaders[T any](ctx context.Context, engine *kgo.Client, partitions []TopicPartition, send leaderRequest[T]) (map[TopicPartition]T, error) {
+func askLeaders[T any](ctx context.Context, engine adminconn.Engine, partitions []TopicPartition, send leaderRequest[T]) (map[TopicPartition]T, error) {
 	partitions = sortedPartitionSet(partitions)
 	results := leaderCall[T]{engine: engine, send: send, start: time.Now()}.settle(ctx, partitions)
 	values := make(map[TopicPartition]T, len(partitions))
 	var all refusals
 	for _, tp := range partitions {
-		value, err := results.get(tp, nil)
+		value, err := getOutcome(results, tp, nil)
 		all.add("partition "+tp.String(), err, "")
 		if err == nil {
 			values[tp] = value
@@ -69,7 +71,7 @@ func sortedPartitionSet(partitions []TopicPartition) []TopicPartition {
 
 // leaderCall is one run of askLeaders.
 type leaderCall[T any] struct {
-	engine *kgo.Client
+	engine adminconn.Engine
 	send   leaderRequest[T]
 	start  time.Time
 }
@@ -130,8 +132,8 @@ func (c leaderCall[T]) ask(ctx context.Context, leader int32, partitions []Topic
 	response, requestErr := c.send(ctx, c.engine.Broker(int(leader)), partitions)
 	report := make(outcomes[TopicPartition, T], len(partitions))
 	for _, tp := range partitions {
-		value, err := response.get(tp, requestErr)
-		report.set(tp, value, err)
+		value, err := getOutcome(response, tp, requestErr)
+		setOutcome(report, tp, value, err)
 	}
 	return report
 }

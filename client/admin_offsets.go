@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/protocol/adminconn"
@@ -82,7 +81,7 @@ func (a *Admin) ListOffsets(ctx context.Context, spec OffsetSpec, partitions ...
 	return offsets, err
 }
 
-func (s OffsetSpec) listAtLeader(ctx context.Context, leader *kgo.Broker, partitions []TopicPartition) (outcomes[TopicPartition, int64], error) {
+func (s OffsetSpec) listAtLeader(ctx context.Context, leader kmsg.Requestor, partitions []TopicPartition) (outcomes[TopicPartition, int64], error) {
 	request := kmsg.NewPtrListOffsetsRequest()
 	if s.readCommitted {
 		request.IsolationLevel = 1
@@ -107,7 +106,7 @@ func (s OffsetSpec) listAtLeader(ctx context.Context, leader *kgo.Broker, partit
 	results := outcomes[TopicPartition, int64]{}
 	for _, t := range response.Topics {
 		for _, p := range t.Partitions {
-			results.set(TopicPartition{Topic: t.Topic, Partition: p.Partition}, p.Offset, kerr.ErrorForCode(p.ErrorCode))
+			setOutcome(results, TopicPartition{Topic: t.Topic, Partition: p.Partition}, p.Offset, kerr.ErrorForCode(p.ErrorCode))
 		}
 	}
 	return results, nil
@@ -117,7 +116,7 @@ func (s OffsetSpec) listAtLeader(ctx context.Context, leader *kgo.Broker, partit
 // -1, and returns the new log start offsets (deleteRecords). An offset above the high
 // watermark is ErrOffsetOutOfRange. Other errors are those of ListOffsets.
 func (a *Admin) DeleteRecords(ctx context.Context, before map[TopicPartition]int64) (first map[TopicPartition]int64, err error) {
-	send := func(ctx context.Context, leader *kgo.Broker, partitions []TopicPartition) (outcomes[TopicPartition, int64], error) {
+	send := func(ctx context.Context, leader kmsg.Requestor, partitions []TopicPartition) (outcomes[TopicPartition, int64], error) {
 		request := kmsg.NewPtrDeleteRecordsRequest()
 		// The leader responds only when all partitions are done. Half of the time is kept
 		// back so that a slow follower of one does not hide the results of the others.
@@ -136,7 +135,7 @@ func (a *Admin) DeleteRecords(ctx context.Context, before map[TopicPartition]int
 		results := outcomes[TopicPartition, int64]{}
 		for _, t := range response.Topics {
 			for _, p := range t.Partitions {
-				results.set(TopicPartition{Topic: t.Topic, Partition: p.Partition}, p.LowWatermark, kerr.ErrorForCode(p.ErrorCode))
+				setOutcome(results, TopicPartition{Topic: t.Topic, Partition: p.Partition}, p.LowWatermark, kerr.ErrorForCode(p.ErrorCode))
 			}
 		}
 		return results, nil

@@ -118,12 +118,12 @@ func (a *Admin) alterClientQuotas(ctx context.Context, mode changeMode, changes 
 			for _, part := range r.Entity {
 				entity[part.Type] = part.Name
 			}
-			results.set(entity.String(), struct{}{}, adminconn.ResponseError(r.ErrorCode, r.ErrorMessage))
+			setOutcome(results, entity.String(), struct{}{}, adminconn.ResponseError(r.ErrorCode, r.ErrorMessage))
 		}
 		var failed refusals
 		for _, change := range changes {
 			resource := change.Entity.String()
-			_, err := results.get(resource, nil)
+			_, err := getOutcome(results, resource, nil)
 			failed.add(resource, err, "")
 		}
 		return failed.join()

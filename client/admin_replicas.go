@@ -60,12 +60,12 @@ func (a *Admin) reassign(ctx context.Context, partitions []TopicPartition, optio
 		results := outcomes[TopicPartition, struct{}]{}
 		for _, t := range response.Topics {
 			for _, p := range t.Partitions {
-				results.set(TopicPartition{Topic: t.Topic, Partition: p.Partition}, struct{}{}, adminconn.ResponseError(p.ErrorCode, p.ErrorMessage))
+				setOutcome(results, TopicPartition{Topic: t.Topic, Partition: p.Partition}, struct{}{}, adminconn.ResponseError(p.ErrorCode, p.ErrorMessage))
 			}
 		}
 		var all refusals
 		for _, tp := range partitions {
-			_, err := results.get(tp, adminconn.ResponseError(response.ErrorCode, response.ErrorMessage))
+			_, err := getOutcome(results, tp, adminconn.ResponseError(response.ErrorCode, response.ErrorMessage))
 			all.add("partition "+tp.String(), err, "")
 		}
 		return all.join()
@@ -155,14 +155,14 @@ func (a *Admin) elect(ctx context.Context, how ElectionType, partitions []TopicP
 				if p.ErrorCode == kerr.ElectionNotNeeded.Code {
 					err = nil
 				}
-				results.set(tp, p.ErrorCode == 0, err)
+				setOutcome(results, tp, p.ErrorCode == 0, err)
 				reported = append(reported, tp)
 			}
 		}
 		elected = map[TopicPartition]bool{}
 		var all refusals
 		for _, tp := range sortedPartitionSet(reported) {
-			changed, err := results.get(tp, nil)
+			changed, err := getOutcome(results, tp, nil)
 			all.add("partition "+tp.String(), err, "")
 			if err == nil {
 				elected[tp] = changed

@@ -108,12 +108,12 @@ func (a *Admin) AlterUserSCRAMCredentials(ctx context.Context, changes ...SCRAMC
 				return err
 			}
 			for _, r := range response.Results {
-				results.set(r.User, struct{}{}, adminconn.ResponseError(r.ErrorCode, r.ErrorMessage))
+				setOutcome(results, r.User, struct{}{}, adminconn.ResponseError(r.ErrorCode, r.ErrorMessage))
 			}
 		}
 		var failed refusals
 		for _, user := range slices.Sorted(maps.Keys(invalid)) {
-			_, err := results.get(user, invalid[user])
+			_, err := getOutcome(results, user, invalid[user])
 			failed.add("user "+user, err, "")
 		}
 		return failed.join()

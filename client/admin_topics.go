@@ -196,7 +196,7 @@ func (a *Admin) DescribeTopics(ctx context.Context, topics ...string) (described
 		described = make(map[string]TopicDescription)
 		var all refusals
 		for _, name := range topics {
-			d, err := results.get(name, nil)
+			d, err := getOutcome(results, name, nil)
 			if all.add("topic "+name, err, ""); err == nil {
 				slices.SortFunc(d.Partitions, func(a, b PartitionInfo) int { return compareTopicPartitions(a.TopicPartition, b.TopicPartition) })
 				described[name] = d
@@ -238,7 +238,7 @@ func (a *Admin) describeTopicPages(ctx context.Context, topics []string) (outcom
 func addTopicPage(results outcomes[string, TopicDescription], page *kmsg.DescribeTopicPartitionsResponse) bool {
 	for _, t := range page.Topics {
 		name := ptr.Value(t.Topic)
-		d, err := results.get(name, nil)
+		d, err := getOutcome(results, name, nil)
 		if err != nil {
 			d = TopicDescription{Name: name, ID: t.TopicID, Internal: t.IsInternal, Eligible: map[int32]EligibleLeaders{}}
 		} else if t.ErrorCode == 0 && d.ID != t.TopicID {
@@ -249,7 +249,7 @@ func addTopicPage(results outcomes[string, TopicDescription], page *kmsg.Describ
 				Leader: p.LeaderID, Replicas: p.Replicas, InSync: p.ISR, Offline: p.OfflineReplicas})
 			d.Eligible[p.Partition] = EligibleLeaders{p.EligibleLeaderReplicas, p.LastKnownELR}
 		}
-		results.set(name, d, kerr.ErrorForCode(t.ErrorCode))
+		setOutcome(results, name, d, kerr.ErrorForCode(t.ErrorCode))
 	}
 	return true
 }
@@ -262,7 +262,7 @@ func (a *Admin) describeTopicsByMetadata(ctx context.Context, topics []string) (
 	results := outcomes[string, TopicDescription]{}
 	for _, t := range m.Topics {
 		d := TopicDescription{Name: *t.Topic, ID: t.TopicID, Internal: t.IsInternal, Partitions: partitionInfos(*t.Topic, t.Partitions)}
-		results.set(d.Name, d, adminconn.ResponseError(t.ErrorCode, nil))
+		setOutcome(results, d.Name, d, adminconn.ResponseError(t.ErrorCode, nil))
 	}
 	return results, nil
 }

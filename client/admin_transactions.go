@@ -104,7 +104,7 @@ func describeTransactions(ctx context.Context, coordinator brokerRoute, ids []st
 		if t.StartTimestamp >= 0 {
 			d.Started = time.UnixMilli(t.StartTimestamp)
 		}
-		results.set(t.TransactionalID, d, kerr.ErrorForCode(t.ErrorCode))
+		setOutcome(results, t.TransactionalID, d, kerr.ErrorForCode(t.ErrorCode))
 	}
 	return results, nil
 }
@@ -144,7 +144,7 @@ func (a *Admin) DescribeProducersOn(ctx context.Context, broker int32, partition
 			found, err = describeReplicaProducers(ctx, a.conn.ToNode(broker), partitions)
 			return err
 		}
-		found, err = askLeaders(ctx, a.engine, partitions, func(ctx context.Context, leader *kgo.Broker, partitions []TopicPartition) (outcomes[TopicPartition, []ProducerState], error) {
+		found, err = askLeaders(ctx, a.engine, partitions, func(ctx context.Context, leader kmsg.Requestor, partitions []TopicPartition) (outcomes[TopicPartition, []ProducerState], error) {
 			return describeProducers(ctx, leader, partitions)
 		})
 		return err
@@ -163,7 +163,7 @@ func describeReplicaProducers(ctx context.Context, broker kmsg.Requestor, partit
 	found := map[TopicPartition][]ProducerState{}
 	var all refusals
 	for _, tp := range partitions {
-		found[tp], err = results.get(tp, nil)
+		found[tp], err = getOutcome(results, tp, nil)
 		all.add("partition "+tp.String(), err, "")
 	}
 	return found, all.join()
@@ -188,7 +188,7 @@ func describeProducers(ctx context.Context, broker kmsg.Requestor, partitions []
 				producers = append(producers, ProducerState{tp, s.ProducerID, int16(s.ProducerEpoch), s.LastSequence,
 					time.UnixMilli(s.LastTimestamp), s.CoordinatorEpoch, s.CurrentTxnStartOffset})
 			}
-			results.set(tp, producers, adminconn.ResponseError(p.ErrorCode, p.ErrorMessage))
+			setOutcome(results, tp, producers, adminconn.ResponseError(p.ErrorCode, p.ErrorMessage))
 		}
 	}
 	return results, nil
@@ -203,7 +203,7 @@ func (a *Admin) AbortTransaction(ctx context.Context, producer ProducerState) er
 	})
 }
 
-func (p ProducerState) writeAbortMarker(ctx context.Context, leader *kgo.Broker, _ []TopicPartition) (outcomes[TopicPartition, struct{}], error) {
+func (p ProducerState) writeAbortMarker(ctx context.Context, leader kmsg.Requestor, _ []TopicPartition) (outcomes[TopicPartition, struct{}], error) {
 	marker := kmsg.NewWriteTxnMarkersRequestMarker()
 	marker.ProducerID, marker.ProducerEpoch = p.ProducerID, p.ProducerEpoch
 	marker.CoordinatorEpoch = max(p.CoordinatorEpoch, 0) // It is -1 until the producer's first marker.
@@ -218,7 +218,7 @@ func (p ProducerState) writeAbortMarker(ctx context.Context, leader *kgo.Broker,
 	for _, m := range response.Markers {
 		for _, t := range m.Topics {
 			for _, partition := range t.Partitions {
-				results.set(TopicPartition{t.Topic, partition.Partition}, struct{}{}, kerr.ErrorForCode(partition.ErrorCode))
+				setOutcome(results, TopicPartition{t.Topic, partition.Partition}, struct{}{}, kerr.ErrorForCode(partition.ErrorCode))
 			}
 		}
 	}
@@ -235,7 +235,7 @@ func (a *Admin) FenceProducers(ctx context.Context, ids ...string) error {
 			if adminconn.IsUnreachable(err) {
 				return results, err
 			}
-			results.set(id, struct{}{}, err)
+			setOutcome(results, id, struct{}{}, err)
 		}
 		return results, nil
 	})

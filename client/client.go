@@ -3,7 +3,6 @@ package client
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"math"
 	"net"
@@ -31,12 +30,7 @@ func (k Kind) String() string { return [...]string{"admin", "producer", "consume
 // New opens a client with the given properties; more options come after them and
 // win. Warnings name the properties that are not known.
 func New(kind Kind, properties map[string]string, more ...kgo.Opt) (cl *kgo.Client, warnings []string, err error) {
-	s := settings{Log: slog.Default()}
-	EngineOption(more...)(&s)
-	own, _ := s.Options.([]Option)
-	for _, option := range own {
-		option(&s)
-	}
+	s := settingsOf(EngineOption(more...))
 	options, warnings, err := translateProperties(kind, properties, s.newIAM)
 	if err != nil {
 		return nil, warnings, err

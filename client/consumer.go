@@ -12,9 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"barnabas/internal/base/java/javaregex"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // Consumer reads records (KafkaConsumer), as a member of a group or from partitions that
@@ -27,7 +26,7 @@ import (
 // ConsumeBatches between two calls of the handler. Assignment does not change between two polls.
 type Consumer struct {
 	consumerConfig
-	engine *kgo.Client // provides connections; it is in no group and consumes nothing
+	engine adminconn.Engine // provides connections; it is in no group and consumes nothing
 	log    *slog.Logger
 
 	closing      context.Context // ends when Close begins
@@ -114,7 +113,7 @@ func NewConsumer(properties Properties, options ...Option) (*Consumer, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Consumer{consumerConfig: config, engine: engine, log: log, coordinator: -1,
+	c := &Consumer{consumerConfig: config, engine: adminconn.NewEngine(engine), log: log, coordinator: -1,
 		partitions: map[TopicPartition]*partitionState{}, fetchers: map[int32]*fetcher{}}
 	c.closing, c.beginClosing = context.WithCancel(context.Background())
 	c.background, c.stopRequests = context.WithCancel(context.Background())

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/clientopt"
 )
 
 // Assignor distributes partitions among the members of a classic group
@@ -61,7 +62,7 @@ type MemberAssignment struct {
 // group.protocol=classic.
 func Assignors(assignors ...Assignor) Option {
 	assignors = slices.Clone(assignors)
-	return func(s *settings) { s.Assignors = assignors }
+	return func(s *clientopt.Settings) { s.Assignors = assignors }
 }
 
 // groupAssignor is an Assignor or one of franz-go's balancers.
@@ -99,7 +100,7 @@ func (e *assignorError) Error() string { return "assignor " + e.name + ": " + e.
 
 func (e *assignorError) Unwrap() error { return e.err }
 
-func (c *consumerConfig) chooseAssignors(custom []Assignor, engine *kgo.Client, strategySet bool) error {
+func chooseAssignors(c *consumerConfig, custom []Assignor, engine *kgo.Client, strategySet bool) error {
 	if len(custom) > 0 && c.consumerProtocol {
 		return errors.New("Assignors cannot be used when " + groupProtocol + "=CONSUMER")
 	}

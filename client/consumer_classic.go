@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/base/ptr"
@@ -189,7 +188,7 @@ func (c *Consumer) joinAndSync(ctx context.Context, m *member, join *groupJoin) 
 		}
 	}
 	synced := &syncedAssignment{assignor: c.assignors[i]}
-	err = c.withCoordinator(ctx, func(coordinator *kgo.Broker) error {
+	err = c.withCoordinator(ctx, func(coordinator kmsg.Requestor) error {
 		response, err := request.RequestWith(ctx, coordinator)
 		if err != nil {
 			return err
@@ -213,7 +212,7 @@ func (c *Consumer) sendJoin(ctx context.Context, m *member, join *groupJoin) (re
 	c.mu.Lock()
 	request.MemberID = m.id
 	c.mu.Unlock()
-	err = c.withCoordinator(ctx, func(coordinator *kgo.Broker) error {
+	err = c.withCoordinator(ctx, func(coordinator kmsg.Requestor) error {
 		response, err = request.RequestWith(ctx, coordinator)
 		if err != nil {
 			return err
@@ -321,7 +320,7 @@ func (c *Consumer) classicHeartbeat(m *member) (time.Duration, error) {
 	ctx, cancel := c.heartbeatContext(m)
 	defer cancel()
 	sent := time.Now()
-	err := c.withCoordinator(ctx, func(coordinator *kgo.Broker) error {
+	err := c.withCoordinator(ctx, func(coordinator kmsg.Requestor) error {
 		response, err := request.RequestWith(ctx, coordinator)
 		if err != nil {
 			return err
@@ -352,7 +351,7 @@ func (c *Consumer) classicHeartbeat(m *member) (time.Duration, error) {
 
 func (c *Consumer) leaveClassicGroup(ctx context.Context, id, reason string) error {
 	request := c.classicRequests().Leave(id, reason)
-	return c.withCoordinator(ctx, func(coordinator *kgo.Broker) error {
+	return c.withCoordinator(ctx, func(coordinator kmsg.Requestor) error {
 		response, err := request.RequestWith(ctx, coordinator)
 		if err != nil {
 			return err

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/base/ptr"
@@ -268,7 +267,7 @@ func (c *Consumer) sendCommit(ctx context.Context, commit *offsetCommit) error {
 		}
 		request.Topics = append(request.Topics, t)
 	}
-	err := c.withCoordinator(ctx, func(coordinator *kgo.Broker) error {
+	err := c.withCoordinator(ctx, func(coordinator kmsg.Requestor) error {
 		response, err := request.RequestWith(ctx, coordinator)
 		if err != nil {
 			return err
@@ -403,7 +402,7 @@ func (c *Consumer) fetchOffsets(ctx context.Context, partitions []TopicPartition
 			offsets[tp] = o
 		}
 	}
-	err = c.withCoordinator(ctx, func(coordinator *kgo.Broker) error {
+	err = c.withCoordinator(ctx, func(coordinator kmsg.Requestor) error {
 		generic, err := coordinator.Request(ctx, offsetFetchByName{request})
 		if err != nil {
 			return err

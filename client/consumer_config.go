@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"barnabas/internal/protocol/adminconn"
 )
 
 // ofConsumer are the options of a consumer that follow from several properties, or
@@ -78,7 +80,9 @@ type fetchConfig struct {
 	maxBytes          int32
 	maxPartitionBytes int32
 	sessions          bool
-	decode            kgo.ProcessFetchPartitionOpts
+	skipsCRC          bool
+	isolation         kgo.IsolationLevel
+	pools             []kgo.Pool
 	decompressor      kgo.Decompressor
 }
 
@@ -131,23 +135,23 @@ func configureConsumer(properties Properties, options []Option) (config consumer
 		return config, nil, nil, err
 	}
 	if len(s.Engine) > 0 {
-		engine, err = config.applyEngineOptions(engine, translation, s)
+		engine, err = applyEngineOptions(&config, engine, translation, s)
 		if err != nil {
 			return config, nil, nil, err
 		}
 	}
-	config.readEngine(engine)
+	readEngine(&config, engine)
 	if config.group.GroupID == "" {
 		config.autoCommit = 0
 	}
 	custom, _ := s.Assignors.([]Assignor)
-	err = config.chooseAssignors(custom, engine, v.text("partition.assignment.strategy", "") != "")
+	err = chooseAssignors(&config, custom, engine, v.text("partition.assignment.strategy", "") != "")
 	if err != nil {
 		engine.Close()
 		return config, nil, nil, err
 	}
 	if s.OnConsumerConn != nil {
-		s.OnConsumerConn(engine)
+		s.OnConsumerConn(adminconn.NewEngine(engine))
 	}
 	return config, engine, s.Log, nil
 }

@@ -5,14 +5,13 @@ import (
 	"errors"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // findCoordinator returns the group's coordinator, and looks it up if it is unknown.
 // The consumer keeps this cache itself, because franz-go goes on sending some requests to
 // a coordinator that is down.
-func (c *Consumer) findCoordinator(ctx context.Context) (*kgo.Broker, error) {
+func (c *Consumer) findCoordinator(ctx context.Context) (kmsg.Requestor, error) {
 	c.mu.Lock()
 	id := c.coordinator
 	c.mu.Unlock()
@@ -50,7 +49,7 @@ func lookUpCoordinator(ctx context.Context, broker kmsg.Requestor, key coordinat
 
 // withCoordinator calls send with the coordinator, once. If the error of send shows that
 // the coordinator has moved or is unreachable, the next call looks it up again.
-func (c *Consumer) withCoordinator(ctx context.Context, send func(*kgo.Broker) error) error {
+func (c *Consumer) withCoordinator(ctx context.Context, send func(kmsg.Requestor) error) error {
 	coordinator, err := c.findCoordinator(ctx)
 	if err != nil {
 		return err

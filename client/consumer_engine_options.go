@@ -32,7 +32,7 @@ var ineffectiveOptions = []engineOption{
 // applyEngineOptions handles the EngineOptions that readEngine does not. Options are
 // opaque, so it compares the engine with a client that has only the properties. It returns
 // the engine to use, and closes the given one if that is another or there is an error.
-func (c *consumerConfig) applyEngineOptions(engine *kgo.Client, ofProperties []kgo.Opt, s settings) (*kgo.Client, error) {
+func applyEngineOptions(c *consumerConfig, engine *kgo.Client, ofProperties []kgo.Opt, s settings) (*kgo.Client, error) {
 	if engine.OptValue(kgo.ShareGroup) != "" {
 		engine.Close()
 		return nil, errors.New("a Consumer cannot have the engine option ShareGroup")
@@ -48,7 +48,7 @@ func (c *consumerConfig) applyEngineOptions(engine *kgo.Client, ofProperties []k
 		return nil, err
 	}
 	defer plain.Close()
-	if ignored := c.adoptEngineOptions(engine, plain); len(ignored) > 0 {
+	if ignored := adoptEngineOptions(c, engine, plain); len(ignored) > 0 {
 		s.Log.Warn("these engine options have no effect on a Consumer", "options", ignored)
 	}
 	if consumes {
@@ -59,7 +59,7 @@ func (c *consumerConfig) applyEngineOptions(engine *kgo.Client, ofProperties []k
 
 // adoptEngineOptions takes the settings in which engine differs from plain, and returns
 // the sorted names of the options that have no effect.
-func (c *consumerConfig) adoptEngineOptions(engine, plain *kgo.Client) []string {
+func adoptEngineOptions(c *consumerConfig, engine, plain *kgo.Client) []string {
 	isSet := func(key any) bool { return fmt.Sprint(engine.OptValue(key)) != fmt.Sprint(plain.OptValue(key)) }
 	var ignored []string
 	for _, o := range ineffectiveOptions {
@@ -104,7 +104,7 @@ func (c *consumerConfig) adoptEngineOptions(engine, plain *kgo.Client) []string 
 }
 
 // readEngine reads the settings that both a property and an EngineOption can give.
-func (c *consumerConfig) readEngine(engine *kgo.Client) {
+func readEngine(c *consumerConfig, engine *kgo.Client) {
 	c.isolation = engine.OptValue(kgo.FetchIsolationLevel).(int8)
 	c.metadataAge = engine.OptValue(kgo.MetadataMaxAge).(time.Duration)
 	c.autoCreate = engine.OptValue(kgo.AllowAutoTopicCreation).(bool)
@@ -121,13 +121,11 @@ func (c *consumerConfig) readEngine(engine *kgo.Client) {
 		maxPartitionBytes: engine.OptValue(kgo.FetchMaxPartitionBytes).(int32),
 		sessions:          !engine.OptValue(kgo.DisableFetchSessions).(bool),
 		decompressor:      engine.OptValue(kgo.WithDecompressor).(kgo.Decompressor),
-		decode: kgo.ProcessFetchPartitionOpts{
-			DisableCRCValidation: engine.OptValue(kgo.DisableFetchCRCValidation).(bool),
-			Pools:                engine.OptValue(kgo.WithPools).([]kgo.Pool),
-		},
+		skipsCRC:          engine.OptValue(kgo.DisableFetchCRCValidation).(bool),
+		pools:             engine.OptValue(kgo.WithPools).([]kgo.Pool),
 	}
 	if c.isolation == 1 {
-		c.fetching.decode.IsolationLevel = kgo.ReadCommitted()
+		c.fetching.isolation = kgo.ReadCommitted()
 	}
 	c.hooks = consumerHooks{
 		batchRead:  hooksOf[kgo.HookFetchBatchRead](engine),
@@ -135,6 +133,12 @@ func (c *consumerConfig) readEngine(engine *kgo.Client) {
 		unbuffered: hooksOf[kgo.HookFetchRecordUnbuffered](engine),
 		pollStart:  hooksOf[kgo.HookPollStart](engine),
 	}
+}
+
+// decodeOptions returns the options for decoding a fetched partition. Their type leads to kgo.Client,
+// so fetchConfig does not name it; see adminconn.Engine.
+func decodeOptions(c *fetchConfig) kgo.ProcessFetchPartitionOpts {
+	return kgo.ProcessFetchPartitionOpts{DisableCRCValidation: c.skipsCRC, IsolationLevel: c.isolation, Pools: c.pools}
 }
 
 // consumerHooks are the franz-go hooks that the Consumer calls itself, never with mu held.

@@ -254,7 +254,7 @@ func (c *Consumer) decodeFetch(broker kgo.BrokerMetadata, response *kmsg.FetchRe
 			if !ok {
 				continue
 			}
-			options := c.fetching.decode
+			options := decodeOptions(&c.fetching)
 			options.Topic = t.Topic
 			options.Partition = p.Partition
 			options.Offset = request.position

@@ -44,7 +44,7 @@ func TestFetchMemoryBoundsDecodedRecordsAndLosesNone(t *testing.T) {
 				}
 			}
 			consumer, err := client.NewConsumer(client.Properties{"bootstrap.servers": address, "auto.offset.reset": "earliest",
-				"isolation.level": "read_committed", "max.poll.records": "100000"}, client.EngineOption(clientopt.With(func(s *clientopt.Settings) { s.FetchMemory = memory })))
+				"isolation.level": "read_committed", "max.poll.records": "100000"}, client.Option(func(s *clientopt.Settings) { s.FetchMemory = memory }))
 			check(err)
 			defer func() { check(consumer.Close()) }()
 			check(consumer.Assign(a0))

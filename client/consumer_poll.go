@@ -5,6 +5,8 @@ import (
 	"iter"
 	"slices"
 	"time"
+
+	"barnabas/internal/clientopt"
 )
 
 // Records are the result of one poll (ConsumerRecords).
@@ -80,7 +82,7 @@ func (r Records) NextOffsets() Offsets {
 // ReportProgress makes Consumer.Poll also return when a position has moved only past
 // transaction markers, aborted records or compacted offsets, as Java's poll does. The
 // result then has no records, and NextOffsets has the new positions.
-func ReportProgress() Option { return func(s *settings) { s.ReportProgress = true } }
+func ReportProgress() Option { return func(s *clientopt.Settings) { s.ReportProgress = true } }
 
 // Poll waits for records and returns them (poll). Consume is the simpler way to process each
 // record at least once. Poll returns at least one record unless there is an error or the

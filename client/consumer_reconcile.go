@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/base/ptr"
@@ -196,7 +195,7 @@ func (c *Consumer) applyHeartbeatLocked(m *member, response *kmsg.ConsumerGroupH
 }
 
 func (c *Consumer) sendConsumerHeartbeat(ctx context.Context, request *kmsg.ConsumerGroupHeartbeatRequest) (response *kmsg.ConsumerGroupHeartbeatResponse, err error) {
-	err = c.withCoordinator(ctx, func(coordinator *kgo.Broker) error {
+	err = c.withCoordinator(ctx, func(coordinator kmsg.Requestor) error {
 		response, err = request.RequestWith(ctx, coordinator)
 		if err != nil {
 			return err

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -84,7 +83,7 @@ func (c *Consumer) hasUnownedPartition(ctx context.Context, topics []string, ass
 func (c *Consumer) describeOwnGroup(ctx context.Context) (group kmsg.DescribeGroupsResponseGroup, err error) {
 	request := kmsg.NewPtrDescribeGroupsRequest()
 	request.Groups = []string{c.group.GroupID}
-	err = c.withCoordinator(ctx, func(coordinator *kgo.Broker) error {
+	err = c.withCoordinator(ctx, func(coordinator kmsg.Requestor) error {
 		response, err := request.RequestWith(ctx, coordinator)
 		if err != nil {
 			return err

@@ -119,6 +119,7 @@
 //	producer_engine.go       franz-go's options in a Producer
 //	producer_send.go         Send and callbacks
 //	producer_topic.go        metadata, size limit and recreation of a topic
+//	producer_topic_table.go  the topics by name
 //	producer_queue.go        partition queues; batches within max.message.bytes
 //	producer_retries.go      counts rejections against retries
 //	producer_partitioner.go  the choice of partitions

@@ -3,7 +3,7 @@ package client
 import (
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // WithMaxBlock runs call with another max.block.ms, so that only a call that must time out
@@ -25,4 +25,4 @@ func (c *Consumer) AutoCommitIsDue() bool {
 }
 
 // Conn returns the franz-go client that holds the consumer's own connections.
-func (c *Consumer) Conn() *kgo.Client { return c.engine }
+func (c *Consumer) Conn() adminconn.Engine { return c.engine }

@@ -17,21 +17,35 @@ import (
 type Properties = map[string]string
 
 // Option is what has no property.
-type Option func(*settings)
+type Option func(*clientopt.Settings)
 
-type settings clientopt.Settings
+// settings are the result of a list of options.
+type settings struct {
+	clientopt.Settings
+	Engine []kgo.Opt // Settings.EngineOptions
+}
+
+func settingsOf(options ...Option) settings {
+	s := settings{Log: slog.Default()}
+	for _, option := range options {
+		option(&s.Settings)
+	}
+	s.Engine, _ = s.EngineOptions.([]kgo.Opt)
+	return s
+}
 
 // Logger receives what is worth a line: properties without effect, and what the engine
 // has to say. The default is slog.Default, at WARN and above.
-func Logger(log *slog.Logger) Option { return func(s *settings) { s.Log = log } }
+func Logger(log *slog.Logger) Option { return func(s *clientopt.Settings) { s.Log = log } }
 
 // EngineOption hands options to the engine, franz-go. They win over properties. What
 // the engine then does that this page doesn't promise is between the two of you.
 func EngineOption(options ...kgo.Opt) Option {
-	return func(s *settings) {
+	return func(s *clientopt.Settings) {
 		for _, option := range options {
-			if !clientopt.Apply(option, (*clientopt.Settings)(s)) {
-				s.Engine = append(s.Engine, option)
+			if !clientopt.Apply(option, s) {
+				earlier, _ := s.EngineOptions.([]kgo.Opt)
+				s.EngineOptions = append(earlier, option)
 			}
 		}
 	}
@@ -40,10 +54,7 @@ func EngineOption(options ...kgo.Opt) Option {
 // translated are the engine's options for properties; ours come after them, and the
 // caller's last.
 func translated(kind Kind, properties Properties, options []Option) (settings, []kgo.Opt, error) {
-	s := settings{Log: slog.Default()}
-	for _, option := range options {
-		option(&s)
-	}
+	s := settingsOf(options...)
 	checkEngineVersion(s.Log)
 	engine, warnings, err := translateProperties(kind, properties, s.newIAM)
 	for _, w := range warnings {

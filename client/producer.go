@@ -14,7 +14,7 @@ import (
 // Producer writes records (KafkaProducer). Its methods are safe for concurrent use. It
 // runs one transaction at a time.
 type Producer struct {
-	engine          *kgo.Client
+	engine          producerEngine
 	transactionalID string
 	maxBlock        time.Duration
 	requestTimeout  time.Duration
@@ -40,7 +40,7 @@ type Producer struct {
 	cancelDeadlines context.CancelFunc
 	linger          lingerBreaker
 	unsent          atomic.Int64 // with countsHeap: the memory of the records since batches were last sent
-	topics          sync.Map     // name to *producerTopic
+	topics          topicTable
 	lastTopic       atomic.Pointer[producerTopic]
 	unused          sync.Pool // of *sending
 	transaction     transaction
@@ -90,6 +90,7 @@ func NewProducer(properties Properties, options ...Option) (*Producer, error) {
 		isolatesInvalid: s.IsolateInvalid,
 		countsHeap:      s.CountHeap,
 		room:            newRoom(max(v.number("buffer.memory", 32<<20), 1)),
+		topics:          new(syncTopicTable),
 		closing:         make(chan struct{}),
 	}
 	if v.isTrue("partitioner.rack.aware", false) {
@@ -98,10 +99,10 @@ func NewProducer(properties Properties, options ...Option) (*Producer, error) {
 	p.resendsExactly = p.transactionalID == "" && v.idempotent()
 	p.transaction.init(p.transactionalID != "")
 	p.batchLimit = func(string) int64 { return p.maxRequestSize }
-	if err := p.openEngine(engine, v, s); err != nil {
+	if err := openEngine(p, engine, v, s); err != nil {
 		return nil, err
 	}
-	watchDuties(p.engine, p.dutiesOf)
+	watchDuties(p.Engine(), p.dutiesOf)
 	p.cohorts.timeout = DeliveryTimeout(properties)
 	p.cohorts.all, p.cancelDeadlines = context.WithCancel(context.Background())
 	p.closeLimit, p.giveUp = context.WithCancelCause(context.Background())
@@ -215,4 +216,7 @@ func (p *Producer) limitedTo(ctx context.Context, timeout time.Duration) (contex
 // Engine returns the producer's franz-go client, for requests that have no method here.
 // Do not close it. Once a record has been produced through it, Flush waits until the
 // client holds no record at all.
-func (p *Producer) Engine() *kgo.Client { return p.engine }
+//
+// Call it as Engine(). The type parameter is inferred, and spares the packages that do not call
+// this method from compiling the generic parts of franz-go.
+func (p *Producer) Engine[C *kgo.Client]() C { return p.engine.(*kgo.Client) }

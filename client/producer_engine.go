@@ -1,20 +1,38 @@
 package client
 
 import (
+	"context"
 	"math"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
+
+// producerEngine is a *kgo.Client. No field or method of Producer names that type or kgo.Opt, for the
+// reason given at adminconn.Engine.
+type producerEngine interface {
+	kmsg.Requestor
+	Produce(ctx context.Context, record *kgo.Record, promise func(*kgo.Record, error))
+	Flush(ctx context.Context) error
+	PartitionLeader(topic string, partition int32) (leader, leaderEpoch int32, err error)
+	PurgeTopicsFromProducing(topics ...string)
+	ProducerID(ctx context.Context) (id int64, epoch int16, err error)
+	BeginTransaction() error
+	EndTransaction(ctx context.Context, how kgo.TransactionEndTry) error
+	AbortBufferedRecords(ctx context.Context) error
+	OptValue(option any) any
+	Close()
+}
 
 // openEngine opens the producer's franz-go client, and adapts the producer to the
 // application's EngineOptions. Options are opaque, so their effect is read from a client,
 // which is replaced if it has settings that the producer cannot work with.
-func (p *Producer) openEngine(ofProperties []kgo.Opt, v values, s settings) (err error) {
+func openEngine(p *Producer, ofProperties []kgo.Opt, v values, s settings) (err error) {
 	var ownBatchLimit atomic.Bool
-	options := slices.Concat(ofProperties, p.engineOptions(v, s), []kgo.Opt{kgo.ProducerBatchMaxBytesFn(func(string) int32 {
+	options := slices.Concat(ofProperties, producerOptions(p, v, s), []kgo.Opt{kgo.ProducerBatchMaxBytesFn(func(string) int32 {
 		ownBatchLimit.Store(true)
 		return int32(max(p.maxRequestSize, minBatchLimit))
 	})})
@@ -59,8 +77,8 @@ func (p *Producer) openEngine(ofProperties []kgo.Opt, v values, s settings) (err
 	return nil
 }
 
-// engineOptions turn off the parts of franz-go that the producer replaces.
-func (p *Producer) engineOptions(v values, s settings) []kgo.Opt {
+// producerOptions turn off the parts of franz-go that the producer replaces.
+func producerOptions(p *Producer, v values, s settings) []kgo.Opt {
 	options := []kgo.Opt{
 		kgo.RecordPartitioner(chosenPartitions{v.partitioner()}),
 		// franz-go's own buffer limits would block without a timeout.

@@ -27,7 +27,7 @@ func TestAnInvalidRecordIsIsolatedInFewBatches(t *testing.T) {
 	ctx := testwait.Context(t)
 	var batches storedBatches
 	producer, err := client.NewProducer(client.Properties{"bootstrap.servers": node.Addr(), "linger.ms": "60000", "batch.size": "1000000"},
-		client.EngineOption(kgo.WithHooks(&batches)), client.EngineOption(clientopt.With(func(s *clientopt.Settings) { s.IsolateInvalid = true })))
+		client.EngineOption(kgo.WithHooks(&batches)), client.Option(func(s *clientopt.Settings) { s.IsolateInvalid = true }))
 	if err != nil {
 		t.Fatal(err)
 	}

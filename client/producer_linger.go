@@ -4,8 +4,6 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // lingerBreaker makes franz-go send batches before linger.ms has passed.
@@ -14,7 +12,7 @@ import (
 // could not be sent at that moment, for example before it has the topic's metadata. With
 // a long linger.ms the request is therefore repeated for as long as anything waits.
 type lingerBreaker struct {
-	engine  *kgo.Client
+	engine  producerEngine
 	long    bool         // linger.ms is above lingerRepeat
 	waiters atomic.Int32 // calls and partition queues that wait for deliveries
 	armed   atomic.Bool  // a timer is pending

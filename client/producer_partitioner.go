@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"barnabas/internal/clientopt"
 )
 
 // Partitioner sets the function that chooses the partition of a record that names none,
@@ -11,7 +13,7 @@ import (
 // returns one of them, or -1 to leave the choice to the producer. Any other result fails
 // the record. Send calls it, so it may run on several goroutines at once.
 func Partitioner(choose func(topic string, key, value []byte, partitions int) int32) Option {
-	return func(s *settings) { s.Partitioner = choose }
+	return func(s *clientopt.Settings) { s.Partitioner = choose }
 }
 
 // partitioning is how the producer chooses partitions.

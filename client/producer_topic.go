@@ -56,13 +56,12 @@ func (p *Producer) topic(name string) *producerTopic {
 	if t := p.lastTopic.Load(); t != nil && t.name == name {
 		return t
 	}
-	found, ok := p.topics.Load(name)
-	if !ok {
-		t := &producerTopic{producer: p, name: name, batchLimit: p.batchLimit(name)}
+	t := p.topics.get(name)
+	if t == nil {
+		t = &producerTopic{producer: p, name: name, batchLimit: p.batchLimit(name)}
 		t.queues.Store(new([]*partitionQueue))
-		found, _ = p.topics.LoadOrStore(name, t)
+		t = p.topics.add(t)
 	}
-	t := found.(*producerTopic)
 	if t.count.Load() > 0 { // it cannot be forgotten any more
 		p.lastTopic.Store(t)
 	}
@@ -76,14 +75,14 @@ func (t *producerTopic) forgetIfUnknown() {
 	defer t.mu.Unlock()
 	if len(t.partitions) == 0 && t.load == nil {
 		t.forgotten = true
-		t.producer.topics.CompareAndDelete(t.name, t)
+		t.producer.topics.remove(t)
 	}
 }
 
 // queueOf returns a partition's queue, or nil. It takes no lock.
 func (p *Producer) queueOf(topic string, partition int32) *partitionQueue {
-	if t, ok := p.topics.Load(topic); ok {
-		if queues := *t.(*producerTopic).queues.Load(); int(partition) < len(queues) {
+	if t := p.topics.get(topic); t != nil {
+		if queues := *t.queues.Load(); int(partition) < len(queues) {
 			return queues[partition]
 		}
 	}
@@ -156,7 +155,7 @@ func (t *producerTopic) fetchMetadata() (m topicMetadata, err error) {
 	p := t.producer
 	ctx, cancel := context.WithTimeout(p.closeLimit, max(p.requestTimeout, time.Second))
 	defer cancel()
-	response, err := topicMetadataOf(ctx, p.engine, t.name)
+	response, err := topicMetadataOf(ctx, p.Engine(), t.name)
 	if err != nil {
 		if p.closeLimit.Err() != nil {
 			err = ErrClosed
@@ -173,7 +172,7 @@ func (t *producerTopic) fetchMetadata() (m topicMetadata, err error) {
 		}))
 	}
 	m.limit = t.describeLimit(ctx)
-	return m, awaitEnginePartition(ctx, p.engine, t.name, len(m.partitions)-1)
+	return m, awaitEnginePartition(ctx, p.Engine(), t.name, len(m.partitions)-1)
 }
 
 // describeLimit returns the topic's max.message.bytes, or 0 if it cannot be read, as
@@ -249,8 +248,7 @@ func (t *producerTopic) recreatedLocked() {
 
 // resetRecreatedTopics is called between transactions.
 func (p *Producer) resetRecreatedTopics() {
-	for _, found := range p.topics.Range {
-		t := found.(*producerTopic)
+	for t := range p.topics.all {
 		t.mu.Lock()
 		if t.recreated && !t.resetting {
 			t.resetting = true

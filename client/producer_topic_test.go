@@ -24,9 +24,9 @@ func TestNamesThatAreNoTopicsAreForgotten(t *testing.T) {
 			t.Fatal(invalid, large, err)
 		}
 	}
-	for name := range p.topics.Range {
-		if name != "a" {
-			t.Errorf("%q is kept", name)
+	for topic := range p.topics.all {
+		if topic.name != "a" {
+			t.Errorf("%q is kept", topic.name)
 		}
 	}
 }

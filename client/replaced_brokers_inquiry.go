@@ -144,16 +144,15 @@ func (p *Producer) dutiesOf(node int32, key kmsg.Key) duties {
 	}
 	d := duties{partitions: leaderEpochs{}}
 	elsewhere := false
-	p.topics.Range(func(_, topic any) bool {
-		for _, tp := range topic.(*producerTopic).unacknowledgedPartitions() {
+	for topic := range p.topics.all {
+		for _, tp := range topic.unacknowledgedPartitions() {
 			leader, epoch, err := p.engine.PartitionLeader(tp.Topic, tp.Partition)
 			if leader == node {
 				d.partitions[tp] = epoch
 			}
 			elsewhere = elsewhere || (err == nil && leader >= 0 && leader != node)
 		}
-		return true
-	})
+	}
 	// The partitions of records that were produced through Engine are unknown.
 	d.ended = key == kmsg.Produce && len(d.partitions) == 0 && elsewhere && !p.flushesEngine.Load()
 	return d

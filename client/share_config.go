@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"barnabas/internal/protocol/adminconn"
 )
 
 // shareConfig holds the settings of a ShareConsumer. It does not change after NewShareConsumer.
@@ -88,7 +90,7 @@ func configureShare(properties Properties, options []Option) (shareConfig, *kgo.
 		return config, nil, err
 	}
 	var common consumerConfig
-	common.readEngine(engine)
+	readEngine(&common, engine)
 	config.metadataAge = common.metadataAge
 	config.autoCreate = common.autoCreate
 	config.rack = common.rack
@@ -97,7 +99,7 @@ func configureShare(properties Properties, options []Option) (shareConfig, *kgo.
 	config.batchRead = common.hooks.batchRead
 	config.log = s.Log
 	if s.OnConsumerConn != nil {
-		s.OnConsumerConn(engine)
+		s.OnConsumerConn(adminconn.NewEngine(engine))
 	}
 	return config, engine, nil
 }

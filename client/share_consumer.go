@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // ShareConsumer reads topics as a work queue, as a member of a share group
@@ -22,7 +22,7 @@ type ShareConsumer struct {
 	shareConfig
 	// engine provides connections. The share consumer of franz-go is not used, because its
 	// poll accepts all records of the poll before.
-	engine   *kgo.Client
+	engine   adminconn.Engine
 	memberID string
 
 	closing      context.Context // ends when Close begins
@@ -71,7 +71,7 @@ func NewShareConsumer(properties Properties, options ...Option) (*ShareConsumer,
 	}
 	c := &ShareConsumer{
 		shareConfig: config,
-		engine:      engine,
+		engine:      adminconn.NewEngine(engine),
 		memberID:    base64.RawURLEncoding.EncodeToString(id[:]),
 		done:        make(chan struct{}),
 		sessions:    map[int32]*shareSession{},

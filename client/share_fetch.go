@@ -240,7 +240,7 @@ func areWholeBatches(batches []byte) bool {
 // they are complete.
 func (f *shareFetch) decodeBatches(partition TopicPartition, p *kmsg.ShareFetchResponseTopicPartition) (records []*Record, intactEnd int64, err error) {
 	c := f.session.consumer
-	options := c.fetching.decode
+	options := decodeOptions(&c.fetching)
 	options.Topic = partition.Topic
 	options.Partition = partition.Partition
 	options.Offset = p.AcquiredRecords[0].FirstOffset

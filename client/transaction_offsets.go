@@ -137,7 +137,7 @@ func (p *Producer) askCoordinator(ctx context.Context, key coordinatorKey, reque
 		}
 		node, p.coordinators[key] = found.NodeID, found.NodeID
 	}
-	response, err := p.engine.Broker(int(node)).Request(ctx, request)
+	response, err := p.Engine().Broker(int(node)).Request(ctx, request)
 	if err == nil {
 		err = check(response)
 	}

@@ -23,9 +23,9 @@ func openLeavingUnlisted(t *testing.T, bootstrap string, options ...client.Optio
 	t.Helper()
 	properties := client.Properties{"bootstrap.servers": bootstrap, "request.timeout.ms": "600000", "default.api.timeout.ms": "600000",
 		"socket.connection.setup.timeout.ms": "600000", "retry.backoff.ms": "1"}
-	admin, err := client.NewAdmin(properties, append(options, client.EngineOption(clientopt.With(func(s *clientopt.Settings) {
+	admin, err := client.NewAdmin(properties, append(options, client.Option(func(s *clientopt.Settings) {
 		s.OnAdminConn = func(c *adminconn.Conn) { conn = c }
-	})))...)
+	}))...)
 	noFailure(t, err)
 	t.Cleanup(func() { noFailure(t, admin.Close()) })
 	return conn

@@ -18,5 +18,5 @@ import (
 // AWS_MSK_IAM, and OAUTHBEARER with IAMOAuthBearerLoginCallbackHandler. It has no effect on a client
 // with other properties. For a Streams application, pass it to streams.Login.
 func Login() client.Option {
-	return client.EngineOption(clientopt.With(func(s *clientopt.Settings) { s.NewIAM = mskiam.New }))
+	return client.Option(func(s *clientopt.Settings) { s.NewIAM = mskiam.New })
 }

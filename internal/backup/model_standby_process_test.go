@@ -35,9 +35,9 @@ type writerProcess struct {
 func newWriterProcess(t *testing.T, node *kafkatest.Node, store *memstore.Store) *writerProcess {
 	p := &writerProcess{t: t, store: &pausedStore{Store: store}}
 	p.bucket = bucket.New(p.store, bucket.Layout{})
-	counted := client.EngineOption(clientopt.With(func(s *clientopt.Settings) { s.BeforeWrite = p.countRequest }))
+	counted := client.Option(func(s *clientopt.Settings) { s.BeforeWrite = p.countRequest })
 	var conn *adminconn.Conn
-	keepConn := client.EngineOption(clientopt.With(func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { conn = c } }))
+	keepConn := client.Option(func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { conn = c } })
 	properties := client.Properties{"bootstrap.servers": node.Addr()}
 	admin := must(client.NewAdmin(properties, keepConn, counted))
 	t.Cleanup(func() { check(t, admin.Close()) })

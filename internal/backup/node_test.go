@@ -38,7 +38,7 @@ func check(t *testing.T, err error) {
 func connect(t *testing.T, node *kafkatest.Node) *inspect.Cluster {
 	var conn *adminconn.Conn
 	properties := client.Properties{"bootstrap.servers": node.Addr()}
-	admin := must(client.NewAdmin(properties, client.EngineOption(clientopt.With(func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { conn = c } }))))
+	admin := must(client.NewAdmin(properties, client.Option(func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { conn = c } })))
 	t.Cleanup(func() { check(t, admin.Close()) })
 	return inspect.NewCluster(admin, conn, properties)
 }

@@ -1,7 +1,7 @@
 // Package clientopt holds the settings behind client.Option. Packages of this module
 // use it to build options that are not part of the public API:
 //
-//	client.EngineOption(clientopt.With(func(s *clientopt.Settings) { ... }))
+//	client.Option(func(s *clientopt.Settings) { ... })
 package clientopt
 
 import (
@@ -22,14 +22,15 @@ const ForAnotherKind = "they mean nothing to the "
 type Settings struct {
 	// Log receives the client's warnings and franz-go's log.
 	Log *slog.Logger
-	// Engine holds franz-go options. They are applied last and override properties.
-	Engine []kgo.Opt
+	// EngineOptions holds a []kgo.Opt, which is applied last and overrides properties. That type
+	// leads to kgo.Client, so it is not named here; see adminconn.Engine.
+	EngineOptions any
 	// OnAdminConn receives the connection of a new Admin, for requests that Admin has no
 	// method for.
 	OnAdminConn func(*adminconn.Conn)
 	// OnConsumerConn receives the franz-go client that holds the connections of a new Consumer,
 	// for requests that Consumer has no method for. It is in no group and consumes nothing.
-	OnConsumerConn func(*kgo.Client)
+	OnConsumerConn func(adminconn.Engine)
 	// OnMembership receives a function of a new Consumer that returns nil if its group has lately confirmed it as a
 	// member. That function waits for a heartbeat if necessary, and may be called from any goroutine.
 	OnMembership func(confirm func(context.Context) error)
@@ -62,18 +63,16 @@ type Settings struct {
 	Assignors any
 	// NewIAM returns the mechanism of a login to Amazon MSK. It is nil unless the program links AWS's SDK.
 	NewIAM func(login.IAM, *slog.Logger) sasl.Mechanism
-	// Options holds a []client.Option for client.New, whose parameters are options of franz-go.
-	Options any
 }
 
-// carrier passes a change of the settings through client.EngineOption, so that the type
-// client.Option need not name this package. It never reaches franz-go.
+// carrier passes a change of the settings to client.New, whose parameters are options of franz-go.
+// It never reaches franz-go.
 type carrier struct {
 	kgo.Opt
 	change func(*Settings)
 }
 
-// With returns the argument of client.EngineOption that changes the settings.
+// With returns the argument of client.New that changes the settings.
 func With(change func(*Settings)) kgo.Opt { return carrier{change: change} }
 
 // Apply applies an option that With returned, and reports whether it was one.

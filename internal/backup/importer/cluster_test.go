@@ -35,10 +35,10 @@ var discardLogs = client.Logger(slog.New(slog.DiscardHandler))
 func connectTo(t testing.TB, addresses ...string) *target {
 	ctx := testwait.Context(t)
 	c := &target{Cluster: &inspect.Cluster{}, t: t, ctx: ctx, bootstrap: strings.Join(addresses, ",")}
-	keepConn := clientopt.With(func(s *clientopt.Settings) {
+	keepConn := client.Option(func(s *clientopt.Settings) {
 		s.OnAdminConn = func(conn *adminconn.Conn) { c.Conn = conn }
 	})
-	c.Admin = must(client.NewAdmin(c.properties(nil), discardLogs, client.EngineOption(keepConn)))
+	c.Admin = must(client.NewAdmin(c.properties(nil), discardLogs, keepConn))
 	t.Cleanup(func() { check(t, c.Admin.Close()) })
 	c.NewConsumer = func(own client.Properties, more ...client.Option) (*client.Consumer, error) {
 		return client.NewConsumer(c.properties(own), append(more, discardLogs)...)

@@ -3,7 +3,6 @@ package importer
 import (
 	"context"
 
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
@@ -31,10 +30,10 @@ type connection struct {
 
 func connect(cluster *inspect.Cluster) (*connection, error) {
 	conn := &adminconn.Conn{Timeout: cluster.Conn.Timeout}
-	keepEngine := clientopt.With(func(s *clientopt.Settings) {
-		s.OnConsumerConn = func(engine *kgo.Client) { conn.Engine = engine }
+	keepEngine := client.Option(func(s *clientopt.Settings) {
+		s.OnConsumerConn = func(engine adminconn.Engine) { conn.Engine = engine }
 	})
-	owner, err := cluster.NewConsumer(client.Properties{"client.id": ClientID}, client.EngineOption(keepEngine))
+	owner, err := cluster.NewConsumer(client.Properties{"client.id": ClientID}, keepEngine)
 	if err != nil {
 		return nil, err
 	}

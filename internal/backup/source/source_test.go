@@ -51,7 +51,7 @@ type site struct {
 func connect(t *testing.T, addresses ...string) *site {
 	var conn *adminconn.Conn
 	properties := client.Properties{"bootstrap.servers": strings.Join(addresses, ",")}
-	admin := must(client.NewAdmin(properties, client.EngineOption(clientopt.With(func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { conn = c } }))))
+	admin := must(client.NewAdmin(properties, client.Option(func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { conn = c } })))
 	t.Cleanup(func() { check(t, admin.Close()) })
 	s := &site{Source: New(&inspect.Cluster{Admin: admin, Conn: conn}), t: t, producer: must(client.NewProducer(properties))}
 	t.Cleanup(func() { _ = s.producer.CloseContext(t.Context()) })

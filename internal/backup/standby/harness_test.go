@@ -43,8 +43,8 @@ func check(t *testing.T, err error) {
 func startCluster(t *testing.T) *inspect.Cluster {
 	var conn *adminconn.Conn
 	properties := client.Properties{"bootstrap.servers": testnode.Start(t).Addr()}
-	keepConn := clientopt.With(func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { conn = c } })
-	admin := must(client.NewAdmin(properties, client.EngineOption(keepConn)))
+	keepConn := client.Option(func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { conn = c } })
+	admin := must(client.NewAdmin(properties, keepConn))
 	t.Cleanup(func() { check(t, admin.Close()) })
 	return inspect.NewCluster(admin, conn, properties)
 }

@@ -73,7 +73,7 @@ func NewAdmin(o IO, target Target) (*Admin, error) {
 	a.Admin, err = cloudclient.NewAdmin(props,
 		logger,
 		client.EngineOption(kgo.WithLogger(nil)), // the tool reports failures itself
-		client.EngineOption(clientopt.With(func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { a.Conn = c } })))
+		client.Option(func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { a.Conn = c } }))
 	if err != nil {
 		return nil, AsConfigError(err)
 	}

@@ -116,7 +116,7 @@ func Run(ctx context.Context, conn *adminconn.Conn, o Options) *Report {
 	o.SecurityProtocol = cmp.Or(strings.ToUpper(o.SecurityProtocol), plaintext)
 	o.Timeout = cmp.Or(o.Timeout, 10*time.Second)
 	o.Observe = cmp.Or(o.Observe, 15*time.Second)
-	e := &exam{Options: o, engine: conn.Engine, dialed: map[string]bool{}, speeches: map[string]speech{}, nodes: map[int32]*node{}, report: Report{Status: OK, Findings: []Finding{}}}
+	e := &exam{Options: o, engine: adminconn.ClientOf(conn.Engine), dialed: map[string]bool{}, speeches: map[string]speech{}, nodes: map[int32]*node{}, report: Report{Status: OK, Findings: []Finding{}}}
 	type check struct {
 		name string
 		run  func(context.Context)

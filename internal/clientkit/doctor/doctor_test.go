@@ -49,7 +49,7 @@ func connect(t *testing.T, properties client.Properties, addresses ...string) *e
 	maps.Copy(all, properties)
 	var err error
 	p.admin, err = client.NewAdmin(all, client.EngineOption(kgo.WithLogger(nil)),
-		client.EngineOption(clientopt.With(func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { p.conn = c } })))
+		client.Option(func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { p.conn = c } }))
 	must(t, err)
 	t.Cleanup(p.conn.Close)
 	return p

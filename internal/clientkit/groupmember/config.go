@@ -38,8 +38,6 @@ type Config struct {
 	Session *Session
 	// Log defaults to slog.Default.
 	Log *slog.Logger
-	// Engine holds options for franz-go. They override the properties.
-	Engine []kgo.Opt
 	// Logins holds the options that the properties need to log in, such as mskiam.Login.
 	Logins []client.Option
 }
@@ -90,15 +88,18 @@ func (c Config) settings() (settings, error) {
 }
 
 // connect opens a client that belongs to no group itself.
-func (c Config) connect(group string, log *slog.Logger) (*kgo.Client, error) {
+func connect(c Config, group string, log *slog.Logger) (*kgo.Client, error) {
 	properties := maps.Clone(c.Properties)
 	delete(properties, "group.id")
 	delete(properties, "auto.offset.reset") // Some of its values need a client.Consumer.
 	if _, set := properties["client.id"]; !set {
 		properties["client.id"] = c.ProtocolType + "-" + group
 	}
-	logins := clientopt.With(func(s *clientopt.Settings) { s.Options = append([]client.Option{client.Logger(log)}, c.Logins...) })
-	engine, warnings, err := client.New(client.ForConsumer, properties, append([]kgo.Opt{logins}, c.Engine...)...)
+	options := []kgo.Opt{clientopt.With(client.Logger(log))}
+	for _, login := range c.Logins {
+		options = append(options, clientopt.With(login))
+	}
+	engine, warnings, err := client.New(client.ForConsumer, properties, options...)
 	for _, warning := range warnings {
 		log.Warn(warning)
 	}

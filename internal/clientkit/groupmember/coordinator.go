@@ -15,12 +15,13 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/retry"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // coordinator tracks which broker coordinates the group. The engine's own tracking is not used
 // because it keeps a broker that accepts connections and never responds.
 type coordinator struct {
-	engine  *kgo.Client
+	engine  adminconn.Engine
 	group   string
 	log     *slog.Logger
 	backoff time.Duration

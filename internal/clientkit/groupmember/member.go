@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"sync"
 
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/protocol/classicgroup"
 )
 
@@ -55,7 +56,7 @@ func Start(config Config) (*Member, error) {
 		return nil, err
 	}
 	log := cmp.Or(config.Log, slog.Default()).With("group", s.group)
-	engine, err := config.connect(s.group, log)
+	engine, err := connect(config, s.group, log)
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +65,7 @@ func Start(config Config) (*Member, error) {
 		settings: s, assign: config.Assign, log: log, leases: cmp.Or(config.Session, new(Session)),
 		build: classicgroup.Requests{Group: s.group, ProtocolType: config.ProtocolType, InstanceID: s.instanceID,
 			SessionTimeout: s.session, RebalanceTimeout: s.rebalance},
-		coordinator: &coordinator{engine: engine, group: s.group, log: log, backoff: s.backoff, timeout: s.session / 3},
+		coordinator: &coordinator{engine: adminconn.NewEngine(engine), group: s.group, log: log, backoff: s.backoff, timeout: s.session / 3},
 		events:      make(chan Event, maxEvents), rejoins: make(chan string, 1),
 		stop: stop, done: make(chan struct{}),
 		current: membership{generation: noGeneration},

@@ -299,13 +299,13 @@ func TestMemberLeavesACoordinatorThatNeverResponds(t *testing.T) {
 	cluster := testnode.StartCluster(t, 3, kafkatest.Topic("orders", 1))
 	var frozen atomic.Value
 	c := config(strings.Join(cluster.Addrs(), ","), "session.timeout.ms", "9000")
-	c.Engine = []kgo.Opt{kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
+	c.Logins = []client.Option{client.EngineOption(kgo.Dialer(func(ctx context.Context, network, address string) (net.Conn, error) {
 		if frozen.Load() == address {
 			silent, _ := net.Pipe()
 			return silent, nil
 		}
 		return new(net.Dialer).DialContext(ctx, network, address)
-	})}
+	}))}
 	m, first := alone(t, c)
 	node := cluster.Node(cluster.Leader("__consumer_offsets", 0))
 	frozen.Store(node.Addr())

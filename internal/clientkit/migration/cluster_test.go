@@ -155,7 +155,7 @@ func runAgainst(t *testing.T, address string, files ...string) *Report {
 	t.Helper()
 	var conn *adminconn.Conn
 	_, err := client.NewAdmin(client.Properties{"bootstrap.servers": address}, client.EngineOption(kgo.WithLogger(nil)),
-		client.EngineOption(clientopt.With(func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { conn = c } })))
+		client.Option(func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { conn = c } }))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -25,7 +25,7 @@ const slowNodeWait = 300 * time.Millisecond
 // Conn is the connection of an Admin to a cluster. Set its fields before the first request.
 type Conn struct {
 	// Engine is connected to the bootstrap nodes. Close closes it.
-	Engine *kgo.Client
+	Engine Engine
 	// Controllers is set if the bootstrap nodes are controllers.
 	Controllers bool
 	// Timeout is default.api.timeout.ms.
@@ -34,9 +34,9 @@ type Conn struct {
 	PartitionsPerResponse int32
 
 	mu     sync.Mutex
-	direct map[string]*kgo.Client // guarded by mu; clients of single controllers, by address
-	active *kgo.Broker            // guarded by mu; the active controller, nil if unknown
-	closed bool                   // guarded by mu
+	direct map[string]Engine // guarded by mu; clients of single controllers, by address
+	active kmsg.Requestor    // guarded by mu; the active controller, nil if unknown
+	closed bool              // guarded by mu
 }
 
 // Close closes all connections. Running requests fail with kgo.ErrClientClosed.
@@ -60,7 +60,7 @@ func (c *Conn) Close() {
 func (c *Conn) Await(ctx context.Context, waiting func(cause error)) error {
 	var unresolved error
 	versions, err := retry(ctx, c, "a node assignment", func(ctx context.Context) (*kmsg.ApiVersionsResponse, error) {
-		versions, err := firstOf(ctx, c.Engine.SeedBrokers(), func(ctx context.Context, seed *kgo.Broker) (*kmsg.ApiVersionsResponse, error) {
+		versions, err := firstOf(ctx, c.Engine.SeedBrokers(), func(ctx context.Context, seed kmsg.Requestor) (*kmsg.ApiVersionsResponse, error) {
 			return APIVersionsRequest().RequestWith(ctx, seed)
 		})
 		switch {
@@ -155,8 +155,8 @@ func retry[T any](ctx context.Context, c *Conn, awaited string, attempt func(con
 }
 
 // reach returns a node that responds.
-func reach(ctx context.Context, nodes []*kgo.Broker) (*kgo.Broker, error) {
-	return firstOf(ctx, nodes, func(ctx context.Context, node *kgo.Broker) (*kgo.Broker, error) {
+func reach(ctx context.Context, nodes []kmsg.Requestor) (kmsg.Requestor, error) {
+	return firstOf(ctx, nodes, func(ctx context.Context, node kmsg.Requestor) (kmsg.Requestor, error) {
 		_, err := node.Request(ctx, APIVersionsRequest())
 		return node, err
 	})
@@ -164,7 +164,7 @@ func reach(ctx context.Context, nodes []*kgo.Broker) (*kgo.Broker, error) {
 
 // firstOf calls ask for all nodes in parallel, so that a frozen one delays nothing, and
 // returns the first success. If all fail it prefers an error that may pass.
-func firstOf[T any](ctx context.Context, nodes []*kgo.Broker, ask func(context.Context, *kgo.Broker) (T, error)) (value T, err error) {
+func firstOf[T any](ctx context.Context, nodes []kmsg.Requestor, ask func(context.Context, kmsg.Requestor) (T, error)) (value T, err error) {
 	type result struct {
 		value T
 		err   error

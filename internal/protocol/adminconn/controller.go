@@ -53,7 +53,7 @@ func (c *Conn) ControllerAtLeast(ctx context.Context, req kmsg.Request, version 
 
 // sendIfServed sends a request if the node serves it in at least a version. franz-go makes no
 // such check for controllers, which close the connection on a request that they do not serve.
-func sendIfServed(ctx context.Context, node *kgo.Broker, req kmsg.Request, version int16, feature string) (kmsg.Response, error) {
+func sendIfServed(ctx context.Context, node kmsg.Requestor, req kmsg.Request, version int16, feature string) (kmsg.Response, error) {
 	versions, err := APIVersionsRequest().RequestWith(ctx, node)
 	if err != nil {
 		return nil, err
@@ -77,7 +77,7 @@ func maxVersion(versions *kmsg.ApiVersionsResponse, key int16) int16 {
 	return -1
 }
 
-func (c *Conn) controllerOrForwarder(ctx context.Context) (*kgo.Broker, error) {
+func (c *Conn) controllerOrForwarder(ctx context.Context) (kmsg.Requestor, error) {
 	if !c.Controllers {
 		return reach(ctx, slices.Concat(c.Engine.SeedBrokers(), c.Engine.DiscoveredBrokers()))
 	}
@@ -101,14 +101,14 @@ func (c *Conn) controllerOrForwarder(ctx context.Context) (*kgo.Broker, error) {
 	return node, nil
 }
 
-func (c *Conn) setActive(node *kgo.Broker) {
+func (c *Conn) setActive(node kmsg.Requestor) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.active = node
 }
 
 // activeAccordingTo asks one controller for the active one.
-func (c *Conn) activeAccordingTo(ctx context.Context, seed *kgo.Broker) (*kgo.Broker, error) {
+func (c *Conn) activeAccordingTo(ctx context.Context, seed kmsg.Requestor) (kmsg.Requestor, error) {
 	req := c.describeClusterRequest()
 	resp, err := req.RequestWith(ctx, seed)
 	if err != nil {
@@ -124,7 +124,7 @@ func (c *Conn) activeAccordingTo(ctx context.Context, seed *kgo.Broker) (*kgo.Br
 	return node, err
 }
 
-func (c *Conn) controllerByID(ctx context.Context, id int32) (*kgo.Broker, error) {
+func (c *Conn) controllerByID(ctx context.Context, id int32) (kmsg.Requestor, error) {
 	quorum, err := c.DescribeCluster(ctx)
 	if err != nil {
 		return nil, err
@@ -134,7 +134,7 @@ func (c *Conn) controllerByID(ctx context.Context, id int32) (*kgo.Broker, error
 
 // dial returns one controller of a quorum. franz-go discovers nodes through Metadata, which
 // controllers do not serve, so each address gets a client with the engine's options.
-func (c *Conn) dial(quorum *kmsg.DescribeClusterResponse, id int32) (*kgo.Broker, error) {
+func (c *Conn) dial(quorum *kmsg.DescribeClusterResponse, id int32) (kmsg.Requestor, error) {
 	i := slices.IndexFunc(quorum.Brokers, func(n kmsg.DescribeClusterResponseBroker) bool { return n.NodeID == id })
 	if i < 0 {
 		return nil, errUnknownNode
@@ -150,14 +150,14 @@ func (c *Conn) dial(quorum *kmsg.DescribeClusterResponse, id int32) (*kgo.Broker
 	case len(c.direct) >= maxControllerAddresses:
 		return nil, fmt.Errorf("the quorum has advertised more than %d addresses; create a new admin client", maxControllerAddresses)
 	}
-	cl, err := kgo.NewClient(append(slices.Clone(c.Engine.Opts()), kgo.SeedBrokers(address))...)
+	cl, err := kgo.NewClient(append(slices.Clone(ClientOf(c.Engine).Opts()), kgo.SeedBrokers(address))...)
 	if err != nil {
 		return nil, err
 	}
 	if c.direct == nil {
-		c.direct = map[string]*kgo.Client{}
+		c.direct = map[string]Engine{}
 	}
-	c.direct[address] = cl
+	c.direct[address] = NewEngine(cl)
 	return cl.SeedBrokers()[0], nil
 }
 

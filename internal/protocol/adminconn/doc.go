@@ -16,6 +16,7 @@
 // Files:
 //
 //	conn.go        Conn; requests to any node and to one node; the retry loop
+//	engine.go      the franz-go client behind an interface
 //	controller.go  finding and following the active controller
 //	cluster.go     nodes and topics, never from a cache
 //	acl_names.go   the enumerations of ACLs

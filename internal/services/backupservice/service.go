@@ -78,7 +78,7 @@ func openCluster(properties client.Properties, log *slog.Logger) (*inspect.Clust
 	var conn *adminconn.Conn
 	admin, err := cloudclient.NewAdmin(properties, client.Logger(log),
 		client.EngineOption(kgo.WithLogger(nil)), // a failed round has the cause, and is not logged at every attempt
-		client.EngineOption(clientopt.With(func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { conn = c } })))
+		client.Option(func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { conn = c } }))
 	if err != nil {
 		return nil, err
 	}

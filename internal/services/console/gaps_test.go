@@ -38,7 +38,7 @@ func TestGapsOfARestoreAreNeitherLagNorRecords(t *testing.T) {
 	}
 
 	r.check(r.admin.DeleteConsumerGroups(t.Context(), "g"))
-	conn := &adminconn.Conn{Engine: r.engine(), Timeout: testwait.Limit}
+	conn := &adminconn.Conn{Engine: adminconn.NewEngine(r.engine()), Timeout: testwait.Limit}
 	r.check(groupadmin.AlterShareOffsets(t.Context(), conn, "workers", map[client.TopicPartition]int64{{Topic: "t"}: 8}))
 	r.awaitGroup("?group=workers", "the lag of a share group", hasLag)
 	r.listedGroup("t", 7)

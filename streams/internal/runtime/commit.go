@@ -43,7 +43,7 @@ func (t *thread) openOutput() (*output, error) {
 	if t.config.ExactlyOnce {
 		properties["transactional.id"] = fmt.Sprintf("%s-%s-%d", t.config.ApplicationID, t.processID, t.index+1)
 	}
-	countHeap := client.EngineOption(clientopt.With(func(s *clientopt.Settings) { s.CountHeap = true }))
+	countHeap := client.Option(func(s *clientopt.Settings) { s.CountHeap = true })
 	producer, err := client.NewProducer(properties, t.config.ClientOptions(countHeap)...)
 	if err != nil {
 		return nil, err

@@ -17,5 +17,5 @@ func (g *globalTable) watchTopic() client.Option {
 			g.fail(errSourcesChanged)
 		}
 	}
-	return client.EngineOption(clientopt.With(func(s *clientopt.Settings) { s.OnTopic = compare }))
+	return client.Option(func(s *clientopt.Settings) { s.OnTopic = compare })
 }

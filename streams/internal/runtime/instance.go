@@ -119,7 +119,7 @@ func (in *Instance) properties(base client.Properties, role string) client.Prope
 func (in *Instance) newConsumer(base client.Properties, role string, more ...client.Option) (*client.Consumer, error) {
 	p := in.properties(base, role)
 	delete(p, "group.instance.id")
-	memory := client.EngineOption(clientopt.With(func(s *clientopt.Settings) { s.FetchMemory = in.config.Memory.Input / 2 }))
+	memory := client.Option(func(s *clientopt.Settings) { s.FetchMemory = in.config.Memory.Input / 2 })
 	return client.NewConsumer(p, append(in.config.ClientOptions(client.ReportProgress(), memory), more...)...)
 }
 

@@ -31,11 +31,11 @@ func (r *restorer) limitRetention(s *slot, committed client.Offsets) {
 
 // noteCompaction returns the option with which the restorer's consumer fills compacted.
 func (r *restorer) noteCompaction() client.Option {
-	return client.EngineOption(clientopt.With(func(s *clientopt.Settings) {
+	return client.Option(func(s *clientopt.Settings) {
 		s.OnCompacted = func(topic string, partition int32) {
 			r.compacted.Store(client.TopicPartition{Topic: topic, Partition: partition}, true)
 		}
-	}))
+	})
 }
 
 // limitStandbys applies the offsets that readCommitted has read last.

@@ -27,10 +27,10 @@ const (
 
 // limitFetches returns the consumer's option for fetchMemory.
 func limitFetches() client.Option {
-	return client.EngineOption(clientopt.With(func(s *clientopt.Settings) {
+	return client.Option(func(s *clientopt.Settings) {
 		s.FetchMemory = fetchMemory
 		s.NoPausedRecords = true // scanner.stopReading drops them
-	}))
+	})
 }
 
 // memoryOf returns about how many bytes a record takes in memory.

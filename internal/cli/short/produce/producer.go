@@ -20,7 +20,7 @@ func openProducer(c *short.Call, oversized *oversizeCompressor) (*client.Produce
 	if err != nil {
 		return nil, err
 	}
-	options := []client.Option{client.EngineOption(clientopt.With(func(s *clientopt.Settings) { s.IsolateInvalid = true }))}
+	options := []client.Option{client.Option(func(s *clientopt.Settings) { s.IsolateInvalid = true })}
 	if codec := properties["compression.type"]; codec == "" || codec == "none" {
 		options = append(options, client.EngineOption(kgo.WithCompressor(oversized)))
 	}

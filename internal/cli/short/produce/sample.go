@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
@@ -34,7 +33,7 @@ const (
 
 // readSample returns a few recent records of a topic. It uses no group and retries nothing. Whatever fails only
 // makes the sample smaller (invariant 3). unavailable is set if a leader withholds its offsets, as during a restore.
-func readSample(ctx context.Context, engine *kgo.Client, topic string) (recent []client.Record, unavailable bool) {
+func readSample(ctx context.Context, engine adminconn.Engine, topic string) (recent []client.Record, unavailable bool) {
 	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
 	request := adminconn.MetadataRequest([]string{topic})
@@ -70,7 +69,7 @@ type leader struct {
 	unavailable bool
 }
 
-func leadersOf(engine *kgo.Client, topic string, described kmsg.MetadataResponseTopic) (leaders []*leader) {
+func leadersOf(engine adminconn.Engine, topic string, described kmsg.MetadataResponseTopic) (leaders []*leader) {
 	for _, p := range described.Partitions {
 		i := slices.IndexFunc(leaders, func(l *leader) bool { return l.id == p.Leader })
 		switch {

@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/cli/short/acl"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/config"
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
@@ -41,7 +42,7 @@ func sampleOf(t *testing.T, address string) ([]client.Record, *traffic) {
 		t.Fatal(err)
 	}
 	defer engine.Close()
-	recent, _ := readSample(t.Context(), engine, "t")
+	recent, _ := readSample(t.Context(), adminconn.NewEngine(engine), "t")
 	return recent, seen
 }
 

@@ -36,7 +36,7 @@ func openAsNode(o tool.IO, target tool.Target) (*tool.Admin, error) {
 	a.Admin, err = cloudclient.NewAdmin(props,
 		client.Logger(slog.New(slog.DiscardHandler)), // a node's keys deserve no warning
 		client.EngineOption(kgo.WithLogger(nil)),
-		client.EngineOption(clientopt.With(func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { a.Conn = c } })))
+		client.Option(func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { a.Conn = c } }))
 	if err != nil {
 		return nil, tool.AsConfigError(err)
 	}

@@ -38,7 +38,7 @@ func TestAnAddressThatLeadsToAnotherNodeIsRefused(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer engine.Close()
-	c := New(t.Context(), &adminconn.Conn{Engine: engine, Timeout: testwait.Limit}, Access{})
+	c := New(t.Context(), &adminconn.Conn{Engine: adminconn.NewEngine(engine), Timeout: testwait.Limit}, Access{})
 	if _, err := c.metadata(); err != nil {
 		t.Fatal(err)
 	}

@@ -132,7 +132,7 @@ func (f *flow) withAdmins(use func(source, target *client.Admin) error) error {
 
 func (f *flow) newConsumer(c *cluster, properties client.Properties, log *slog.Logger, options ...client.Option) (*client.Consumer, error) {
 	options = append(options, client.Logger(log), client.ReportProgress(),
-		client.EngineOption(clientopt.With(func(o *clientopt.Settings) { o.FetchMemory = fetchMemory })))
+		client.Option(func(o *clientopt.Settings) { o.FetchMemory = fetchMemory }))
 	consumer, err := cloudclient.NewConsumer(properties, options...)
 	return consumer, connect.Fatal(c.wrap(err))
 }

@@ -8,13 +8,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"barnabas/client"
 	"barnabas/connect"
 	"barnabas/internal/base/retry"
 	"barnabas/internal/clientopt"
 	"barnabas/internal/connect/drivers/recreation"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // sourceTask copies the records of some partitions.
@@ -22,8 +21,8 @@ type sourceTask struct {
 	*sourceConnector
 	task     connect.SourceTask
 	consumer *client.Consumer
-	conn     *kgo.Client // the consumer's connections
-	writer   *syncWriter // nil without offset syncs
+	conn     adminconn.Engine // the consumer's connections
+	writer   *syncWriter      // nil without offset syncs
 	copies   map[client.TopicPartition]*partitionCopy
 	// unplaced holds the partitions whose starting offset has yet to be committed.
 	unplaced    []*partitionCopy
@@ -53,10 +52,10 @@ type partitionCopy struct {
 // OpenSource implements connect.SourceConnector.
 func (c *sourceConnector) OpenSource(ctx context.Context, task connect.SourceTask) (_ connect.Source, err error) {
 	t := &sourceTask{sourceConnector: c, task: task, heard: time.Now(), copies: map[client.TopicPartition]*partitionCopy{}}
-	keepConn := clientopt.With(func(o *clientopt.Settings) {
-		o.OnConsumerConn = func(conn *kgo.Client) { t.conn = conn }
+	keepConn := client.Option(func(o *clientopt.Settings) {
+		o.OnConsumerConn = func(conn adminconn.Engine) { t.conn = conn }
 	})
-	t.consumer, err = c.newConsumer(&c.source, c.consumerProperties(&c.source), t.recreations.Logger(task.Log()), client.EngineOption(keepConn))
+	t.consumer, err = c.newConsumer(&c.source, c.consumerProperties(&c.source), t.recreations.Logger(task.Log()), keepConn)
 	if err != nil {
 		return nil, err
 	}

@@ -9,14 +9,13 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"barnabas/client"
 	"barnabas/connect"
 	"barnabas/internal/clientkit/cloudclient"
 	"barnabas/internal/clientopt"
 	"barnabas/internal/connect/delivery"
 	"barnabas/internal/connect/drivers/recreation"
+	"barnabas/internal/protocol/adminconn"
 )
 
 // sink is an attempt of a sink task: one consumer, and a connect.Sink for each of its
@@ -25,7 +24,7 @@ type sink struct {
 	*attempt
 	ctx      context.Context // ends when the task is abandoned
 	consumer *client.Consumer
-	conn     *kgo.Client // the consumer's connections
+	conn     adminconn.Engine // the consumer's connections
 	// confirmMembership is the consumer's; see clientopt.Settings.OnMembership.
 	confirmMembership func(context.Context) error
 	// starts holds where reading began, for partitions that may have no committed offset.
@@ -122,11 +121,11 @@ func runSink(a *attempt, first bool) (err error) {
 	properties := t.runner.consumerProperties(&a.Settings, a.clientID("consumer"))
 	s.startMoves = !strings.EqualFold(properties["auto.offset.reset"], "earliest")
 	s.consumer, err = cloudclient.NewConsumer(properties, client.Logger(s.recreations.Logger(t.log)), client.ReportProgress(),
-		client.EngineOption(clientopt.With(func(o *clientopt.Settings) {
+		client.Option(func(o *clientopt.Settings) {
 			o.FetchMemory = fetchMemory
-			o.OnConsumerConn = func(conn *kgo.Client) { s.conn = conn }
+			o.OnConsumerConn = func(conn adminconn.Engine) { s.conn = conn }
 			o.OnMembership = func(confirm func(context.Context) error) { s.confirmMembership = confirm }
-		})))
+		}))
 	if err != nil {
 		return connect.Fatal(err)
 	}

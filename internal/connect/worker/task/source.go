@@ -159,12 +159,12 @@ func (s *source) openProducer() (err error) {
 	} else if s.waitsOutOutages {
 		s.removeTimeouts(properties)
 	}
-	settings := clientopt.With(func(o *clientopt.Settings) {
+	settings := client.Option(func(o *clientopt.Settings) {
 		o.CountHeap = true
 		o.BeforeWrite = s.checkLease
 		o.IsolateInvalid = !s.transactional && s.Errors.Tolerance == "all" // a skipped record must not take others along
 	})
-	s.producer, err = cloudclient.NewProducer(properties, client.Logger(s.owner.log), client.EngineOption(settings))
+	s.producer, err = cloudclient.NewProducer(properties, client.Logger(s.owner.log), settings)
 	return connect.Fatal(err)
 }
 

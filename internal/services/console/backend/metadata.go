@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/httpd"
@@ -119,7 +118,7 @@ func (s *Session) MetadataOf(ctx context.Context, topics []string) (m *kmsg.Meta
 }
 
 // responsiveBroker returns the first broker that responds to a small request, or nil.
-func (s *Session) responsiveBroker(ctx context.Context, brokers []kmsg.MetadataResponseBroker) *kgo.Broker {
+func (s *Session) responsiveBroker(ctx context.Context, brokers []kmsg.MetadataResponseBroker) kmsg.Requestor {
 	count := min(len(brokers), maxProbes)
 	if count < 2 {
 		return nil
@@ -128,7 +127,7 @@ func (s *Session) responsiveBroker(ctx context.Context, brokers []kmsg.MetadataR
 	defer probes.Wait()
 	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
 	defer cancel()
-	results := make(chan *kgo.Broker, count)
+	results := make(chan kmsg.Requestor, count)
 	first := int(time.Now().Unix() / rotationSeconds)
 	for started, failed := 0, 0; failed < count; {
 		var next <-chan time.Time

@@ -142,7 +142,7 @@ func (s *Session) LoginProperties() client.Properties {
 }
 
 func (s *Session) with(change func(*clientopt.Settings)) []client.Option {
-	return append([]client.Option{client.EngineOption(clientopt.With(change))}, s.options...)
+	return append([]client.Option{client.Option(change)}, s.options...)
 }
 
 // Ended returns a context that ends when the session is closed.

@@ -35,7 +35,7 @@ func importWithGap(t *testing.T, addr string, end kafka.Offset) {
 	batch, err := builder.Build()
 	check(t, err)
 	partition := kafka.TopicPartition{Topic: "t"}
-	cluster := &inspect.Cluster{Admin: admin, Conn: &adminconn.Conn{Engine: engine, Timeout: testwait.Limit}}
+	cluster := &inspect.Cluster{Admin: admin, Conn: &adminconn.Conn{Engine: adminconn.NewEngine(engine), Timeout: testwait.Limit}}
 	cluster.NewConsumer = func(properties client.Properties, options ...client.Option) (*client.Consumer, error) {
 		properties["bootstrap.servers"] = addr
 		return client.NewConsumer(properties, options...)

@@ -21,6 +21,7 @@
 //	version.go        definitions and versions
 //	records.go        keys and values in the topic
 //	state.go          replay and indexes
+//	index.go          the sorted map of an index
 //	key_variants.go   keys that are equal for replay and differ for compaction
 //	repair.go         records that keep compaction from changing the state
 //	snapshot.go       queries

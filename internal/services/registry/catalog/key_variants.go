@@ -1,10 +1,6 @@
 package catalog
 
-import (
-	"strings"
-
-	"github.com/tidwall/btree"
-)
+import "strings"
 
 // One key can have several variants in the topic: registries differ in the order of its JSON members and
 // in its magic number, and Redpanda adds a sequence number to each. Replay treats them as one key, and
@@ -54,8 +50,8 @@ func (k key) name() string {
 func (p keyVariant) name() string { return p.key.name() + p.bytes }
 
 // withPrefix returns the values of the entries whose keys have a prefix.
-func withPrefix[V any](index *btree.Map[string, V], prefix string) (found []V) {
-	index.Ascend(prefix, func(name string, value V) bool {
+func withPrefix[V any](entries *index[V], prefix string) (found []V) {
+	entries.Ascend(prefix, func(name string, value V) bool {
 		if !strings.HasPrefix(name, prefix) {
 			return false
 		}

@@ -4,12 +4,10 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidwall/btree"
-
 	"barnabas/internal/httpd"
 )
 
-type versionIndex = btree.Map[string, *Version]
+type versionIndex = index[*Version]
 
 // Snapshot is the registry at one offset of its topic. Subjects passed to it are canonical.
 type Snapshot struct {
@@ -20,19 +18,19 @@ type Snapshot struct {
 	// context and id, GUID, and the subject and version that are referred to.
 	versions, byID, byGUID, referrers versionIndex
 
-	configs btree.Map[string, *storedConfig] // by scope
-	modes   btree.Map[string, Mode]          // by scope
+	configs index[*storedConfig] // by scope
+	modes   index[Mode]          // by scope
 	// A context exists while it has a CONTEXT record or a version.
-	contexts    btree.Map[string, bool]
-	populations btree.Map[string, int] // the number of versions, by context
+	contexts    index[bool]
+	populations index[int] // the number of versions, by context
 	// maxIDs has the greatest id of each context, and recordedIDs that of its NOOP record.
-	maxIDs, recordedIDs btree.Map[string, int32]
+	maxIDs, recordedIDs index[int32]
 
-	keyVariants btree.Map[string, keyVariant] // by name
+	keyVariants index[keyVariant] // by name
 	// rewrites has the versions whose records compaction can change or invalidate, by name.
-	rewrites btree.Map[string, key]
+	rewrites index[key]
 	// unknown has the records of unknown types and the versions that were set aside, by a hash of their keys.
-	unknown btree.Map[string, key]
+	unknown index[key]
 }
 
 // Filter selects versions by whether they are soft-deleted.

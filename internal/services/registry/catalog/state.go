@@ -8,8 +8,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/tidwall/btree"
-
 	"barnabas/internal/formats/schemas"
 )
 
@@ -17,7 +15,7 @@ import (
 type State struct {
 	current Snapshot
 	// conflicts is keyed by the id and the name of the key variant.
-	conflicts btree.Map[string, conflictingRecord]
+	conflicts index[conflictingRecord]
 	// last is the position of the last record from Redpanda.
 	last      position
 	unsettled bool
@@ -42,10 +40,10 @@ func NewState(defaults Defaults) *State {
 func (s *State) Snapshot() *Snapshot {
 	c := &s.current
 	return &Snapshot{defaults: c.defaults, parsed: c.parsed,
-		versions: *c.versions.Copy(), byID: *c.byID.Copy(), byGUID: *c.byGUID.Copy(), referrers: *c.referrers.Copy(),
-		configs: *c.configs.Copy(), modes: *c.modes.Copy(), contexts: *c.contexts.Copy(), maxIDs: *c.maxIDs.Copy(),
-		populations: *c.populations.Copy(), recordedIDs: *c.recordedIDs.Copy(), keyVariants: *c.keyVariants.Copy(), rewrites: *c.rewrites.Copy(),
-		unknown: *c.unknown.Copy()}
+		versions: c.versions.Copy(), byID: c.byID.Copy(), byGUID: c.byGUID.Copy(), referrers: c.referrers.Copy(),
+		configs: c.configs.Copy(), modes: c.modes.Copy(), contexts: c.contexts.Copy(), maxIDs: c.maxIDs.Copy(),
+		populations: c.populations.Copy(), recordedIDs: c.recordedIDs.Copy(), keyVariants: c.keyVariants.Copy(), rewrites: c.rewrites.Copy(),
+		unknown: c.unknown.Copy()}
 }
 
 // Apply replays one record. After an error the record has been skipped. Records of unknown types

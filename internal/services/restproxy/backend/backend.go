@@ -66,7 +66,7 @@ func Open(c Config) (b *Backend, err error) {
 	if _, _, err := client.Options(client.ForConsumer, c.Consumer); err != nil {
 		return nil, err
 	}
-	keepConn := client.EngineOption(clientopt.With(func(s *clientopt.Settings) { s.OnAdminConn = func(conn *adminconn.Conn) { b.Conn = conn } }))
+	keepConn := client.Option(func(s *clientopt.Settings) { s.OnAdminConn = func(conn *adminconn.Conn) { b.Conn = conn } })
 	b.Admin, err = cloudclient.NewAdmin(c.Admin, append(c.Options(), keepConn)...)
 	if err != nil {
 		return nil, err
