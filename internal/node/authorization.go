@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/controller"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/node/api"
@@ -65,10 +66,10 @@ func publishACLs(a *acl.Authorizer) func(*image.Delta) {
 		}
 		var removed, added []acl.Stored
 		for _, id := range d.ACLs {
-			if r, ok := d.Old.ACLs.Get(id); ok {
+			if r, ok := immut.Get(d.Old.ACLs, id); ok {
 				removed = append(removed, controller.StoredACL(r))
 			}
-			if r, ok := d.New.ACLs.Get(id); ok {
+			if r, ok := immut.Get(d.New.ACLs, id); ok {
 				added = append(added, controller.StoredACL(r))
 			}
 		}

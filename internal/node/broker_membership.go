@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/base/ptr"
 	"barnabas/internal/broker/membership"
 	"barnabas/internal/protocol/kafka"
@@ -66,7 +67,7 @@ func (n *broker) join(m *membership.Member) {
 			return false
 		}
 	}
-	if !reached(m.CaughtUp()) || (n.Image().Cluster.Brokers.Len() > 1 && !reached(n.replicas.Recovered())) {
+	if !reached(m.CaughtUp()) || (immut.Len(n.Image().Cluster.Brokers) > 1 && !reached(n.replicas.Recovered())) {
 		return
 	}
 	if err := n.bind(); err != nil {

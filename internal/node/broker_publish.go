@@ -1,6 +1,7 @@
 package node
 
 import (
+	"barnabas/internal/base/immut"
 	"barnabas/internal/broker/membership"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/kraft/metadata/loader"
@@ -62,7 +63,7 @@ func (n *broker) publishMembership(d *image.Delta) {
 
 // othersShuttingDown reports whether another broker is in controlled shutdown.
 func (n *shared) othersShuttingDown(img *image.Image) bool {
-	for b := range img.Cluster.Brokers.Values() {
+	for b := range immut.Values(img.Cluster.Brokers) {
 		if b.ID != n.config.Node.ID && b.InControlledShutdown && !b.Fenced {
 			return true
 		}

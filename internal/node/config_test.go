@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
@@ -360,7 +361,7 @@ func TestReadOnlyKeysAreRefused(t *testing.T) {
 			}
 		}
 	}
-	if n.Image().Configs.Of(image.ConfigResource{Type: image.BrokerResource, Name: "1"}).Len() > 0 {
+	if immut.Len(n.Image().Configs.Of(image.ConfigResource{Type: image.BrokerResource, Name: "1"})) > 0 {
 		t.Error("something was set")
 	}
 }

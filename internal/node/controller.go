@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/config/protection"
 	"barnabas/internal/kraft/controller"
 	"barnabas/internal/kraft/metadata/image"
@@ -135,7 +136,7 @@ const registrationRetry = time.Second
 // metadata has it. The active controller writes its own.
 func (n *controllerServer) register() {
 	img := n.image.Load()
-	known, ok := img.Cluster.Controllers.Get(n.config.Node.ID)
+	known, ok := immut.Get(img.Cluster.Controllers, n.config.Node.ID)
 	if (ok && known.IncarnationID == n.incarnation) || img.Features.MetadataVersion < kafka.MetadataVersionControllerRecord {
 		return
 	}
@@ -194,7 +195,7 @@ func (n *controllerServer) othersMayNeedQuorum(waited time.Duration) bool {
 		quorumLost := !n.hasController() && waited >= n.config.Quorum.ElectionTimeout/2
 		return waited < othersShutdownWait && !quorumLost && n.othersShuttingDown(img)
 	}
-	for b := range img.Cluster.Brokers.Values() {
+	for b := range immut.Values(img.Cluster.Brokers) {
 		if b.ID != n.config.Node.ID && !b.Fenced {
 			return true
 		}

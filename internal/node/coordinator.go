@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/assign"
 	"barnabas/internal/broker/coordinator/consumergroup"
@@ -63,8 +64,8 @@ func (n *broker) groupConfig(id string) group.GroupConfig {
 // groupOverrides returns the keys that are set on a group, or nil.
 func (n *broker) groupOverrides(id string) map[string]string {
 	if img := n.topics.Load(); img != nil {
-		if set := img.img.Configs.Of(image.ConfigResource{Type: image.GroupResource, Name: id}); set.Len() > 0 {
-			return maps.Collect(set.All())
+		if set := img.img.Configs.Of(image.ConfigResource{Type: image.GroupResource, Name: id}); immut.Len(set) > 0 {
+			return maps.Collect(immut.All(set))
 		}
 	}
 	return nil

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"testing"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/kraft/metadata/metarec"
@@ -40,7 +41,7 @@ func TestControllersLogInWithSCRAMBeforeTheyHaveALeader(t *testing.T) {
 	}(nodes[0].adminClient())
 	for _, n := range nodes {
 		testwait.Until(t, "the new password is replicated", func() bool {
-			r, _ := n.Image().SCRAM.Get(image.SCRAMKey{Mechanism: first.Mechanism, User: "node"})
+			r, _ := immut.Get(n.Image().SCRAM, image.SCRAMKey{Mechanism: first.Mechanism, User: "node"})
 			return r.Iterations == 5000
 		})
 	}
@@ -59,7 +60,7 @@ func TestControllersLogInWithSCRAMBeforeTheyHaveALeader(t *testing.T) {
 	}
 	second := run(2, "new")
 	testwait.Until(t, "the restarted controllers have loaded the log", func() bool {
-		return alone.controller.image.Load().SCRAM.Len() == 1 && second.controller.image.Load().SCRAM.Len() == 1
+		return immut.Len(alone.controller.image.Load().SCRAM) == 1 && immut.Len(second.controller.image.Load().SCRAM) == 1
 	})
 	noError(t, errors.Join(alone.Kill(), second.Kill()))
 }

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"sync/atomic"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/config"
 	"barnabas/internal/config/protection"
 	"barnabas/internal/kraft/metadata/image"
@@ -61,7 +62,7 @@ func (l *liveConfig) update(img *image.Image) bool {
 
 func dynamicConfig(img *image.Image, id kafka.BrokerID) config.Dynamic {
 	values := func(name string) map[string]string {
-		return maps.Collect(img.Configs.Of(image.ConfigResource{Type: image.BrokerResource, Name: name}).All())
+		return maps.Collect(immut.All(img.Configs.Of(image.ConfigResource{Type: image.BrokerResource, Name: name})))
 	}
 	return config.Dynamic{Broker: values(strconv.Itoa(int(id))), Default: values("")}
 }

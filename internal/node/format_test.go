@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/node/datadirs"
 )
@@ -56,7 +57,7 @@ func TestAWipedInitialControllerGetsANewIdentity(t *testing.T) {
 		t.Fatalf("a controller that starts late has directory id %v, not that of its voter, %v", got, voter.Directory)
 	}
 	testwait.Until(t, "controller 3 is registered", func() bool {
-		_, ok := nodes[1].controller.image.Load().Cluster.Controllers.Get(3)
+		_, ok := immut.Get(nodes[1].controller.image.Load().Cluster.Controllers, 3)
 		return ok
 	})
 	late.stop()

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"barnabas/internal/base/chans"
+	"barnabas/internal/base/immut"
 	"barnabas/internal/broker/coordinator/consumergroup"
 	"barnabas/internal/broker/coordinator/group"
 	"barnabas/internal/broker/coordinator/machine"
@@ -54,7 +55,7 @@ func (t *groupTopics) next(d *image.Delta) *groupTopics {
 
 // rackOf is the rack of a broker, "" if it has none or is not there.
 func rackOf(img *image.Image, id kafka.BrokerID) string {
-	if b, ok := img.Cluster.Brokers.Get(id); ok && b.Rack != nil {
+	if b, ok := immut.Get(img.Cluster.Brokers, id); ok && b.Rack != nil {
 		return *b.Rack
 	}
 	return ""
@@ -98,7 +99,7 @@ func (t *groupTopics) topic(topic *image.Topic) (of consumergroup.Topic, ok bool
 				return nil
 			}
 			for _, id := range p.Replicas {
-				if b, ok := t.img.Cluster.Brokers.Get(id); ok && b.Rack != nil {
+				if b, ok := immut.Get(t.img.Cluster.Brokers, id); ok && b.Rack != nil {
 					racks = append(racks, *b.Rack)
 				}
 			}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"barnabas/internal/base/immut"
 	"barnabas/internal/broker/replica"
 	"barnabas/internal/protocol/kafka"
 )
@@ -32,7 +33,7 @@ func (n *broker) directoryIDs(d *replica.Dir) []kafka.UUID {
 func (n *Node) checkIdentity() {
 	cluster := n.loader.Loaded().Cluster
 	id := n.config.Node.ID
-	_, registered := cluster.Controllers.Get(id)
+	_, registered := immut.Get(cluster.Controllers, id)
 	if !n.quorum.OpenedBlank() {
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"barnabas/internal/base/budget"
+	"barnabas/internal/base/immut"
 	"barnabas/internal/broker/membership"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/kraft/raft"
@@ -182,7 +183,7 @@ func (n *Node) tellQuorum(s *metrics.Scrape) {
 	s.Set(metrics.MetadataVersion, float64(img.Features.MetadataVersion))
 	s.Set(metrics.FeatureLevel, float64(img.Features.MetadataVersion), kafka.FeatureMetadataVersion)
 	s.Set(metrics.FeatureLevel, float64(q.KRaftVersion), kafka.FeatureKRaftVersion)
-	for name, level := range img.Features.Levels.All() {
+	for name, level := range immut.All(img.Features.Levels) {
 		s.Set(metrics.FeatureLevel, float64(level), name)
 	}
 }
@@ -217,7 +218,7 @@ func (n *Node) tellCluster(s *metrics.Scrape) {
 	img, c := n.Image(), &n.meters.census
 	c.take(img)
 	active, fenced, shuttingDown := 0, 0, 0
-	for b := range img.Cluster.Brokers.Values() {
+	for b := range immut.Values(img.Cluster.Brokers) {
 		if b.Fenced {
 			fenced++
 		} else {

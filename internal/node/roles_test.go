@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/config"
 	"barnabas/internal/node/datadirs"
@@ -26,7 +27,7 @@ func TestSeparateRolesFormACluster(t *testing.T) {
 		t.Error("the broker responded before its own metadata had the topic")
 	}
 	broker.produce("a", 0, 100)
-	testwait.Until(t, "all controllers are registered", func() bool { return broker.Image().Cluster.Controllers.Len() == 3 })
+	testwait.Until(t, "all controllers are registered", func() bool { return immut.Len(broker.Image().Cluster.Controllers) == 3 })
 
 	active := int(broker.ActiveController())
 	if status, r := nodes[active].ready(); status != http.StatusOK {

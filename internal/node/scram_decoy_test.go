@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/kraft/metadata/metarec"
@@ -70,7 +71,7 @@ func setPassword(t *testing.T, nodes []*fixture, user, password, salt string, it
 	_, serverKey := scram.SHA256.Keys(salted)
 	for _, n := range nodes {
 		testwait.Until(t, "the credential is replicated", func() bool {
-			r, ok := n.Image().SCRAM.Get(image.SCRAMKey{Mechanism: int8(scram.SHA256), User: user})
+			r, ok := immut.Get(n.Image().SCRAM, image.SCRAMKey{Mechanism: int8(scram.SHA256), User: user})
 			return ok && string(r.ServerKey) == string(serverKey)
 		})
 	}

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/node/datadirs"
@@ -143,7 +144,7 @@ func TestRequestsBeforeAuthenticationAreNotMetered(t *testing.T) {
 		Ops:    []kmsg.AlterClientQuotasRequestEntryOp{{Key: "request_percentage", Value: 1e-12}},
 	}}})
 	noError(t, err)
-	testwait.Until(t, "the quota", func() bool { return n.Image().Quotas.Len() == 1 })
+	testwait.Until(t, "the quota", func() bool { return immut.Len(n.Image().Quotas) == 1 })
 	// The first request after the login is over the quota only if ApiVersions was charged.
 	resp, err := connect("shared").Do(t.Context(), kmsg.NewPtrMetadataRequest())
 	noError(t, err)

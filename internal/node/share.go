@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/broker/share"
 	"barnabas/internal/config"
 	"barnabas/internal/kraft/metadata/image"
@@ -52,7 +53,7 @@ func (n *broker) shareTopicName(id kafka.UUID) string {
 func (n *broker) sharePartitionConfig(group string) config.ShareGroup {
 	img := n.Image()
 	overrides := img.Configs.Of(image.ConfigResource{Type: image.GroupResource, Name: group})
-	c := n.effective.Load().ShareGroup(maps.Collect(overrides.All()))
+	c := n.effective.Load().ShareGroup(maps.Collect(immut.All(overrides)))
 	if c.DeadLetterTopic != "" && img.Features.Level(kafka.FeatureShare) < share.DeadLettersLevel {
 		if n.letterWarnings.Allow(group, n.clock.Now(), time.Minute, maxWarnedGroups) {
 			n.log.Warn("the group's records are archived without dead letters, because those need share.version=2", "group", group, "deadLetterTopic", c.DeadLetterTopic)

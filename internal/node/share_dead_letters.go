@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/broker/share"
 	"barnabas/internal/broker/share/deadletter"
 	"barnabas/internal/kraft/metadata/image"
@@ -54,7 +55,7 @@ func (n *broker) deadLetterRoute(key sharestate.Key) deadletter.Route {
 		return route
 	}
 	overrides := img.Configs.Of(image.ConfigResource{Type: image.TopicResource, Name: topic.Name})
-	settings, _ := cluster.Topic(maps.Collect(overrides.All())) // the replicas skip an invalid value in the same way
+	settings, _ := cluster.Topic(maps.Collect(immut.All(overrides))) // the replicas skip an invalid value in the same way
 	route.Target = &deadletter.Target{
 		TopicID:   topic.ID,
 		Partition: key.Partition % int32(topic.Len()), // [4.4]

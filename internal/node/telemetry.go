@@ -4,6 +4,7 @@ import (
 	"maps"
 	"time"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/config"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/node/metrics"
@@ -18,7 +19,7 @@ func (n *broker) telemetryResources() []telemetry.Resource {
 		if r.Type != image.ClientMetricsResource {
 			continue
 		}
-		c, err := config.ParseClientMetrics(maps.Collect(values.All()))
+		c, err := config.ParseClientMetrics(maps.Collect(immut.All(values)))
 		if err != nil {
 			n.log.Error("client-metrics resource ignored", "name", r.Name, "error", err)
 			continue

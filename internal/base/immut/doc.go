@@ -6,13 +6,16 @@
 // Owner; nodes that were made under that owner belong to it and are changed in place.
 //
 //	o := immut.NewOwner()
-//	m.Set(o, "a", 1)
-//	m.Set(o, "b", 2) // changes the same leaf in place
-//	frozen := m      // hand it out, and from now on use a new owner
+//	immut.Set(&m, o, "a", 1)
+//	immut.Set(&m, o, "b", 2) // changes the same leaf in place
+//	frozen := m              // hand it out, and from now on use a new owner
 //	o = immut.NewOwner()
 //
 // A Map has no lock. Copies that were handed out may be read by any number of
 // goroutines.
+//
+// The operations are functions, and neither Map nor node has a method. Every package that can
+// reach a Map would compile its methods again (docs/design/build-time.md).
 //
 // Invariants:
 //

@@ -25,7 +25,7 @@ func checkTree(t interface{ Fatalf(string, ...any) }, m Map[int, int]) {
 				t.Fatalf("key %d is out of order", k)
 			}
 		}
-		if n.leaf() {
+		if isLeaf(n) {
 			if depth < 0 {
 				depth = level
 			}
@@ -53,15 +53,15 @@ func checkTree(t interface{ Fatalf(string, ...any) }, m Map[int, int]) {
 
 // checkContent holds m against a plain map.
 func checkContent(t interface{ Fatalf(string, ...any) }, m Map[int, int], want map[int]int) {
-	if m.Len() != len(want) {
-		t.Fatalf("%d keys, want %d", m.Len(), len(want))
+	if Len(m) != len(want) {
+		t.Fatalf("%d keys, want %d", Len(m), len(want))
 	}
 	keys := slices.Sorted(maps.Keys(want))
-	if got := slices.Collect(m.Keys()); !slices.Equal(got, keys) {
+	if got := slices.Collect(Keys(m)); !slices.Equal(got, keys) {
 		t.Fatalf("keys %v, want %v", got, keys)
 	}
 	for k, v := range want {
-		if got, ok := m.Get(k); !ok || got != v {
+		if got, ok := Get(m, k); !ok || got != v {
 			t.Fatalf("key %d is %d, %v, want %d", k, got, ok, v)
 		}
 	}
@@ -83,11 +83,11 @@ func TestCopiesStayAsTheyWere(t *testing.T) {
 			k := rapid.IntRange(0, space).Draw(t, "key")
 			switch op := rapid.IntRange(0, 9).Draw(t, "op"); {
 			case op < 6:
-				m.Set(o, k, op)
+				Set(&m, o, k, op)
 				want[k] = op
 			case op < 9:
 				_, there := want[k]
-				if m.Delete(o, k) != there {
+				if Delete(&m, o, k) != there {
 					t.Fatalf("delete of %d", k)
 				}
 				delete(want, k)
@@ -116,7 +116,7 @@ func TestLargeMapInAnyOrder(t *testing.T) {
 	} {
 		m, want, o := New[int, int](cmp.Compare[int]), map[int]int{}, NewOwner()
 		for i := range n {
-			m.Set(o, order(i), i)
+			Set(&m, o, order(i), i)
 			want[order(i)] = i
 			if i%97 == 0 {
 				checkTree(t, m)
@@ -126,15 +126,15 @@ func TestLargeMapInAnyOrder(t *testing.T) {
 		o = NewOwner()
 		for i := range n {
 			k := order(i * 3 % n)
-			m.Delete(o, k)
+			Delete(&m, o, k)
 			delete(want, k)
 			if i%97 == 0 {
 				checkTree(t, m)
 				checkContent(t, m, want)
 			}
 		}
-		if m.Len() != 0 || m.root != nil {
-			t.Errorf("%s: %d keys are left", name, m.Len())
+		if Len(m) != 0 || m.root != nil {
+			t.Errorf("%s: %d keys are left", name, Len(m))
 		}
 		checkTree(t, full)
 		checkContent(t, full, all)
@@ -144,11 +144,11 @@ func TestLargeMapInAnyOrder(t *testing.T) {
 func TestFromBeginsAtTheKeyOrBehindIt(t *testing.T) {
 	m, o := New[int, int](cmp.Compare[int]), NewOwner()
 	for i := range 1000 {
-		m.Set(o, i*2, i)
+		Set(&m, o, i*2, i)
 	}
 	for _, from := range []int{-5, 0, 1, 63, 64, 1997, 1998, 1999} {
 		var got []int
-		for k := range m.From(from) {
+		for k := range From(m, from) {
 			got = append(got, k)
 		}
 		first := max(0, (from+1)/2)
@@ -157,17 +157,17 @@ func TestFromBeginsAtTheKeyOrBehindIt(t *testing.T) {
 		}
 	}
 	n := 0
-	for range m.From(10) {
+	for range From(m, 10) {
 		if n++; n == 3 {
 			break
 		}
 	}
-	for range m.All() {
+	for range All(m) {
 		if n++; n == 6 {
 			break
 		}
 	}
-	for range m.Values() {
+	for range Values(m) {
 		if n++; n == 9 {
 			break
 		}
@@ -179,13 +179,13 @@ func TestFromBeginsAtTheKeyOrBehindIt(t *testing.T) {
 
 func TestZeroMapCanBeRead(t *testing.T) {
 	var m Map[int, int]
-	if _, ok := m.Get(1); ok || m.Len() != 0 {
+	if _, ok := Get(m, 1); ok || Len(m) != 0 {
 		t.Error("a key")
 	}
-	for range m.All() {
+	for range All(m) {
 		t.Error("an entry")
 	}
-	for range m.From(1) {
+	for range From(m, 1) {
 		t.Error("an entry")
 	}
 }
@@ -193,21 +193,21 @@ func TestZeroMapCanBeRead(t *testing.T) {
 func BenchmarkSetOneOf200000(b *testing.B) {
 	m, o := New[int, int](cmp.Compare[int]), NewOwner()
 	for i := range 200_000 {
-		m.Set(o, i, i)
+		Set(&m, o, i, i)
 	}
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {
 		c := m
-		c.Set(NewOwner(), i*7919%200_000, i)
+		Set(&c, NewOwner(), i*7919%200_000, i)
 	}
 }
 
 func BenchmarkGetOneOf200000(b *testing.B) {
 	m, o := New[int, int](cmp.Compare[int]), NewOwner()
 	for i := range 200_000 {
-		m.Set(o, i, i)
+		Set(&m, o, i, i)
 	}
 	for i := 0; b.Loop(); i++ {
-		m.Get(i * 7919 % 200_000)
+		Get(m, i*7919%200_000)
 	}
 }

@@ -20,46 +20,46 @@ type Map[K, V any] struct {
 func New[K, V any](cmp func(a, b K) int) Map[K, V] { return Map[K, V]{cmp: cmp} }
 
 // Len is the number of keys.
-func (m Map[K, V]) Len() int { return m.size }
+func Len[K, V any](m Map[K, V]) int { return m.size }
 
 // Get returns the value of k.
-func (m Map[K, V]) Get(k K) (v V, ok bool) {
+func Get[K, V any](m Map[K, V], k K) (v V, ok bool) {
 	for n := m.root; n != nil; {
-		i, found := n.search(m.cmp, k)
-		if n.leaf() {
+		i, found := search(n, m.cmp, k)
+		if isLeaf(n) {
 			if found {
 				return n.vals[i], true
 			}
 			return v, false
 		}
-		n = n.kids[n.child(i, found)]
+		n = n.kids[child(n, i, found)]
 	}
 	return v, false
 }
 
 // Set puts v in place of k's value.
-func (m *Map[K, V]) Set(o *Owner, k K, v V) {
+func Set[K, V any](m *Map[K, V], o *Owner, k K, v V) {
 	if m.root == nil {
 		m.root = newLeaf[K, V](o)
 	}
-	m.root = m.root.own(o)
-	if right := m.root.set(m, o, k, v); right != nil {
+	m.root = own(m.root, o)
+	if right := set(m.root, m, o, k, v); right != nil {
 		root := newInner[K, V](o)
-		root.keys = append(root.keys, m.root.first(), right.first())
+		root.keys = append(root.keys, first(m.root), first(right))
 		root.kids = append(root.kids, m.root, right)
 		m.root = root
 	}
 }
 
 // Delete takes k away and says whether it was there.
-func (m *Map[K, V]) Delete(o *Owner, k K) bool {
-	if _, ok := m.Get(k); !ok {
+func Delete[K, V any](m *Map[K, V], o *Owner, k K) bool {
+	if _, ok := Get(*m, k); !ok {
 		return false
 	}
-	m.root = m.root.own(o)
-	m.root.remove(m, o, k)
+	m.root = own(m.root, o)
+	remove(m.root, m, o, k)
 	m.size--
-	for !m.root.leaf() && len(m.root.kids) == 1 {
+	for !isLeaf(m.root) && len(m.root.kids) == 1 {
 		m.root = m.root.kids[0]
 	}
 	if m.size == 0 {
@@ -69,27 +69,27 @@ func (m *Map[K, V]) Delete(o *Owner, k K) bool {
 }
 
 // All goes over the map in order.
-func (m Map[K, V]) All() iter.Seq2[K, V] {
+func All[K, V any](m Map[K, V]) iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
 		if m.root != nil {
-			m.root.walk(yield)
+			walk(m.root, yield)
 		}
 	}
 }
 
 // From goes over the keys from k on, in order.
-func (m Map[K, V]) From(k K) iter.Seq2[K, V] {
+func From[K, V any](m Map[K, V], k K) iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
 		if m.root != nil {
-			m.root.walkFrom(m.cmp, k, yield)
+			walkFrom(m.root, m.cmp, k, yield)
 		}
 	}
 }
 
 // Keys goes over the keys in order.
-func (m Map[K, V]) Keys() iter.Seq[K] {
+func Keys[K, V any](m Map[K, V]) iter.Seq[K] {
 	return func(yield func(K) bool) {
-		for k := range m.All() {
+		for k := range All(m) {
 			if !yield(k) {
 				return
 			}
@@ -98,9 +98,9 @@ func (m Map[K, V]) Keys() iter.Seq[K] {
 }
 
 // Values goes over the values in order of their keys.
-func (m Map[K, V]) Values() iter.Seq[V] {
+func Values[K, V any](m Map[K, V]) iter.Seq[V] {
 	return func(yield func(V) bool) {
-		for _, v := range m.All() {
+		for _, v := range All(m) {
 			if !yield(v) {
 				return
 			}

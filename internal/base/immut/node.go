@@ -23,18 +23,18 @@ func newInner[K, V any](o *Owner) *node[K, V] {
 	return &node[K, V]{owner: o, kids: make([]*node[K, V], 0, 2)}
 }
 
-func (n *node[K, V]) leaf() bool { return n.kids == nil }
+func isLeaf[K, V any](n *node[K, V]) bool { return n.kids == nil }
 
 // first is a lower bound of the keys, exact in a leaf.
-func (n *node[K, V]) first() K { return n.keys[0] }
+func first[K, V any](n *node[K, V]) K { return n.keys[0] }
 
 // own returns n if o owns it, else a copy that o owns.
-func (n *node[K, V]) own(o *Owner) *node[K, V] {
+func own[K, V any](n *node[K, V], o *Owner) *node[K, V] {
 	if n.owner == o {
 		return n
 	}
 	c := &node[K, V]{owner: o, keys: slices.Clone(n.keys)}
-	if n.leaf() {
+	if isLeaf(n) {
 		c.vals = slices.Clone(n.vals)
 	} else {
 		c.kids = slices.Clone(n.kids)
@@ -43,7 +43,7 @@ func (n *node[K, V]) own(o *Owner) *node[K, V] {
 }
 
 // search finds the first key that is not below k.
-func (n *node[K, V]) search(cmp func(a, b K) int, k K) (int, bool) {
+func search[K, V any](n *node[K, V], cmp func(a, b K) int, k K) (int, bool) {
 	low, high := 0, len(n.keys)
 	for low < high {
 		mid := (low + high) / 2
@@ -60,7 +60,7 @@ func (n *node[K, V]) search(cmp func(a, b K) int, k K) (int, bool) {
 }
 
 // child turns the result of search in an inner node into the child to go to.
-func (n *node[K, V]) child(i int, found bool) int {
+func child[K, V any](n *node[K, V], i int, found bool) int {
 	if found || i == 0 {
 		return i
 	}
@@ -69,9 +69,9 @@ func (n *node[K, V]) child(i int, found bool) int {
 
 // set puts k into the tree under n, which o owns. When n becomes too large it keeps
 // its lower half and the upper one is returned.
-func (n *node[K, V]) set(m *Map[K, V], o *Owner, k K, v V) *node[K, V] {
-	i, found := n.search(m.cmp, k)
-	if n.leaf() {
+func set[K, V any](n *node[K, V], m *Map[K, V], o *Owner, k K, v V) *node[K, V] {
+	i, found := search(n, m.cmp, k)
+	if isLeaf(n) {
 		if found {
 			n.vals[i] = v
 			return nil
@@ -79,30 +79,30 @@ func (n *node[K, V]) set(m *Map[K, V], o *Owner, k K, v V) *node[K, V] {
 		n.keys = slices.Insert(n.keys, i, k)
 		n.vals = slices.Insert(n.vals, i, v)
 		m.size++
-		return n.split(o)
+		return split(n, o)
 	}
-	i = n.child(i, found)
-	kid := n.kids[i].own(o)
+	i = child(n, i, found)
+	kid := own(n.kids[i], o)
 	n.kids[i] = kid
-	right := kid.set(m, o, k, v)
-	n.keys[i] = kid.first() // k may be below all others
+	right := set(kid, m, o, k, v)
+	n.keys[i] = first(kid) // k may be below all others
 	if right == nil {
 		return nil
 	}
-	n.keys = slices.Insert(n.keys, i+1, right.first())
+	n.keys = slices.Insert(n.keys, i+1, first(right))
 	n.kids = slices.Insert(n.kids, i+1, right)
-	return n.split(o)
+	return split(n, o)
 }
 
 // split moves the upper half of a node with too many entries to a new one.
-func (n *node[K, V]) split(o *Owner) *node[K, V] {
+func split[K, V any](n *node[K, V], o *Owner) *node[K, V] {
 	if len(n.keys) <= fanout {
 		return nil
 	}
 	at := fanout / 2
 	right := &node[K, V]{owner: o, keys: slices.Clone(n.keys[at:])}
 	n.keys = shorten(n.keys, at)
-	if n.leaf() {
+	if isLeaf(n) {
 		right.vals = slices.Clone(n.vals[at:])
 		n.vals = shorten(n.vals, at)
 	} else {
@@ -119,17 +119,17 @@ func shorten[T any](s []T, n int) []T {
 }
 
 // remove takes k, which is there, out of the tree under n, which o owns.
-func (n *node[K, V]) remove(m *Map[K, V], o *Owner, k K) {
-	i, found := n.search(m.cmp, k)
-	if n.leaf() {
+func remove[K, V any](n *node[K, V], m *Map[K, V], o *Owner, k K) {
+	i, found := search(n, m.cmp, k)
+	if isLeaf(n) {
 		n.keys = slices.Delete(n.keys, i, i+1)
 		n.vals = slices.Delete(n.vals, i, i+1)
 		return
 	}
-	i = n.child(i, found)
-	kid := n.kids[i].own(o)
+	i = child(n, i, found)
+	kid := own(n.kids[i], o)
 	n.kids[i] = kid
-	kid.remove(m, o, k)
+	remove(kid, m, o, k)
 	if len(kid.keys) == 0 {
 		n.keys = slices.Delete(n.keys, i, i+1)
 		n.kids = slices.Delete(n.kids, i, i+1)
@@ -137,8 +137,8 @@ func (n *node[K, V]) remove(m *Map[K, V], o *Owner, k K) {
 }
 
 // walk visits all entries under n and says whether to go on.
-func (n *node[K, V]) walk(yield func(K, V) bool) bool {
-	if n.leaf() {
+func walk[K, V any](n *node[K, V], yield func(K, V) bool) bool {
+	if isLeaf(n) {
 		for i, k := range n.keys {
 			if !yield(k, n.vals[i]) {
 				return false
@@ -147,7 +147,7 @@ func (n *node[K, V]) walk(yield func(K, V) bool) bool {
 		return true
 	}
 	for _, kid := range n.kids {
-		if !kid.walk(yield) {
+		if !walk(kid, yield) {
 			return false
 		}
 	}
@@ -155,9 +155,9 @@ func (n *node[K, V]) walk(yield func(K, V) bool) bool {
 }
 
 // walkFrom is walk without the keys below k.
-func (n *node[K, V]) walkFrom(cmp func(a, b K) int, k K, yield func(K, V) bool) bool {
-	i, found := n.search(cmp, k)
-	if n.leaf() {
+func walkFrom[K, V any](n *node[K, V], cmp func(a, b K) int, k K, yield func(K, V) bool) bool {
+	i, found := search(n, cmp, k)
+	if isLeaf(n) {
 		for ; i < len(n.keys); i++ {
 			if !yield(n.keys[i], n.vals[i]) {
 				return false
@@ -165,12 +165,12 @@ func (n *node[K, V]) walkFrom(cmp func(a, b K) int, k K, yield func(K, V) bool) 
 		}
 		return true
 	}
-	i = n.child(i, found)
-	if !n.kids[i].walkFrom(cmp, k, yield) {
+	i = child(n, i, found)
+	if !walkFrom(n.kids[i], cmp, k, yield) {
 		return false
 	}
 	for _, kid := range n.kids[i+1:] {
-		if !kid.walk(yield) {
+		if !walk(kid, yield) {
 			return false
 		}
 	}

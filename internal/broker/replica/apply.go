@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"slices"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/base/workers"
 	"barnabas/internal/broker/replica/isr"
 	"barnabas/internal/config"
@@ -196,10 +197,10 @@ func registrationFrom(p *image.Partition) registration {
 // the defaults.
 func (m *Manager) settingsFor(c *config.Broker, img *image.Image, topic string, defaults *settings) *settings {
 	set := img.Configs.Of(image.ConfigResource{Type: image.TopicResource, Name: topic})
-	if set.Len() == 0 {
+	if immut.Len(set) == 0 {
 		return defaults
 	}
-	overrides := maps.Collect(set.All())
+	overrides := maps.Collect(immut.All(set))
 	for _, w := range m.told.New(append(config.TopicWithoutEffect(overrides), unknownTopicKeys(overrides)...)) {
 		m.env.log.Warn("a topic setting has no effect in this release", "key", w.Key, "reason", w.Text, "first_topic", topic)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/base/chans"
+	"barnabas/internal/base/immut"
 	"barnabas/internal/base/progress"
 	"barnabas/internal/base/wheel"
 	"barnabas/internal/broker/replica/lease"
@@ -87,7 +88,7 @@ func (k *leaseKeeper) update(change func(l *lease.Lease, now time.Time)) {
 // observe takes in a change of the metadata. The controller asks for a handover by a record about this
 // broker's registration. No other change of the registration is harmed by one.
 func (k *leaseKeeper) observe(d *image.Delta) {
-	if k.m.opts.HeartbeatNow == nil || len(d.Brokers) == 0 || d.New.Cluster.Brokers.Len() < 2 {
+	if k.m.opts.HeartbeatNow == nil || len(d.Brokers) == 0 || immut.Len(d.New.Cluster.Brokers) < 2 {
 		return
 	}
 	handsOver := slices.Contains(d.Brokers, k.m.env.self)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/broker/replica/lease"
 	"barnabas/internal/protocol/kafka"
 )
@@ -40,7 +41,7 @@ func newOutageCheck(m *Manager) *outageCheck {
 
 // others returns the unfenced brokers beside this one, in the order of their ids.
 func (c *outageCheck) others() (ids []kafka.BrokerID) {
-	for id, b := range c.m.env.cluster.Load().Brokers.All() {
+	for id, b := range immut.All(c.m.env.cluster.Load().Brokers) {
 		if id != c.m.env.self && !b.Fenced {
 			ids = append(ids, id)
 		}

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/base/wheel"
 	"barnabas/internal/base/workers"
@@ -44,10 +45,10 @@ const resetRetry = time.Second
 func (p *Partition) registrationIn(img *image.Image, partition *image.Partition) registration {
 	reg := registrationFrom(partition)
 	configs := img.Configs.Of(image.ConfigResource{Type: image.TopicResource, Name: p.id.Topic})
-	if configs.Len() == 0 {
+	if immut.Len(configs) == 0 {
 		return reg
 	}
-	text, _ := configs.Get(kafka.RestoreFirstEpochKey(p.id.Partition))
+	text, _ := immut.Get(configs, kafka.RestoreFirstEpochKey(p.id.Partition))
 	// The controller stores no epoch that has not begun. Such a value would make every log invalid.
 	if epoch, err := strconv.ParseInt(text, 10, 32); err == nil && kafka.LeaderEpoch(epoch) <= partition.LeaderEpoch {
 		reg.FirstEpoch = kafka.LeaderEpoch(epoch)

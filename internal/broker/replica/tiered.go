@@ -3,6 +3,7 @@ package replica
 import (
 	"slices"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/metadata/image"
 )
 
@@ -18,7 +19,7 @@ func (p *Partition) isRefused() bool { return p.flags.has(refusedAsTiered) }
 
 // isTiered reports whether an image has remote.storage.enable=true for a topic.
 func (m *Manager) isTiered(topic string, img *image.Image) bool {
-	value, ok := img.Configs.Of(image.ConfigResource{Type: image.TopicResource, Name: topic}).Get(remoteStorageKey)
+	value, ok := immut.Get(img.Configs.Of(image.ConfigResource{Type: image.TopicResource, Name: topic}), remoteStorageKey)
 	if !ok {
 		return false
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/broker/tiering/task"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
@@ -40,7 +41,7 @@ func sweeperOf(img *image.Image, p *image.Partition) kafka.BrokerID {
 		return p.Leader
 	}
 	first := kafka.NoBroker
-	for b := range img.Cluster.Brokers.Values() {
+	for b := range immut.Values(img.Cluster.Brokers) {
 		if b.Active() && b.Supports(kafka.FeatureTieredStorage, 1) && (first == kafka.NoBroker || b.ID < first) {
 			first = b.ID
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/broker/tiering/metatopic"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
@@ -47,7 +48,7 @@ func (s *Service) createTopic(ctx context.Context) error {
 // a new cluster are unfenced one after the other, and a fenced one is the preferred leader of nothing.
 func canBalance(img *image.Image, replicationFactor int) bool {
 	count := 0
-	for b := range img.Cluster.Brokers.Values() {
+	for b := range immut.Values(img.Cluster.Brokers) {
 		if !b.Active() {
 			return false
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/broker/tiering/task"
 	"barnabas/internal/config"
 	"barnabas/internal/kraft/metadata/image"
@@ -24,7 +25,7 @@ func retentionError(broker *config.Broker, img *image.Image) error {
 		return nil
 	}
 	overrides := img.Configs.Of(image.ConfigResource{Type: image.TopicResource, Name: remotelog.MetadataTopic})
-	t, _ := broker.Topic(maps.Collect(overrides.All())) // the replicas skip an invalid value in the same way
+	t, _ := broker.Topic(maps.Collect(immut.All(overrides))) // the replicas skip an invalid value in the same way
 	if drops := t.Compact || (t.Delete && (t.RetentionMs >= 0 || t.RetentionBytes >= 0)); !drops {
 		return nil
 	}

@@ -3,6 +3,7 @@ package controller
 import (
 	"strings"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/security"
@@ -27,8 +28,8 @@ func StoredACL(r *metarec.AccessControlEntryRecord) acl.Stored {
 // operations of this file keep it current.
 func (a *active) aclIndex() *acl.Index {
 	if a.acls == nil {
-		all := make([]acl.Stored, 0, a.image.ACLs.Len())
-		for r := range a.image.ACLs.Values() {
+		all := make([]acl.Stored, 0, immut.Len(a.image.ACLs))
+		for r := range immut.Values(a.image.ACLs) {
 			all = append(all, StoredACL(r))
 		}
 		a.acls = new(acl.Index).With(nil, all)

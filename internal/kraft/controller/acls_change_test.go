@@ -4,6 +4,7 @@ import (
 	"maps"
 	"testing"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -35,7 +36,7 @@ func TestACLsThatDifferInOneFieldAreCreatedAndDeletedSeparately(t *testing.T) {
 	expect := func(when string) {
 		t.Helper()
 		got := map[acl.ACL]int{}
-		for r := range cl.image().ACLs.Values() {
+		for r := range immut.Values(cl.image().ACLs) {
 			got[StoredACL(r).ACL]++
 		}
 		if !maps.Equal(got, want) {

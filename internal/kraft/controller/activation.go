@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/controller/failover"
 	"barnabas/internal/kraft/controller/heartbeat"
 	"barnabas/internal/kraft/metadata/image"
@@ -66,7 +67,7 @@ func (c *Controller) cutBack(l Leadership) {
 func newSessions(a *active, now time.Time) *heartbeat.Sessions {
 	timeout := a.o.Config.Lifecycle.SessionTimeout
 	s := heartbeat.NewSessions(timeout, sessionCheck(timeout))
-	for id, b := range a.image.Cluster.Brokers.All() {
+	for id, b := range immut.All(a.image.Cluster.Brokers) {
 		if !b.Fenced {
 			s.Touch(heartbeat.Session{ID: id, Epoch: b.Epoch}, now)
 		}
@@ -167,7 +168,7 @@ func (c *Controller) registerSelf(a *active) {
 	if a.version < kafka.MetadataVersionControllerRecord {
 		return
 	}
-	if old, ok := a.image.Cluster.Controllers.Get(c.o.ID); ok && old.IncarnationID == c.o.Self.IncarnationID {
+	if old, ok := immut.Get(a.image.Cluster.Controllers, c.o.ID); ok && old.IncarnationID == c.o.Self.IncarnationID {
 		return
 	}
 	if refused := c.write(a, decision{records: []metarec.Message{c.o.Self}}); refused != nil && refused.code != kafka.ErrKafkaStorageError {

@@ -3,6 +3,7 @@ package controller
 import (
 	"time"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/config"
 	"barnabas/internal/kraft/controller/heartbeat"
 	"barnabas/internal/kraft/metadata/image"
@@ -65,7 +66,7 @@ func newActive(c *Controller, l Leadership, now time.Time) *active {
 		apacheBrokers: map[kafka.BrokerID]kafka.BrokerEpoch{}, servingGroups: map[kafka.BrokerID]kafka.BrokerEpoch{},
 		stalls: map[kafka.BrokerID]stall{}, leases: newLeases(),
 	}
-	for id, b := range a.image.Cluster.Brokers.All() {
+	for id, b := range immut.All(a.image.Cluster.Brokers) {
 		a.brokers.Register(id, b.Fenced)
 		a.brokers.Unfence(id, l.Next-1)
 		a.registered[id] = l.Next - 1

@@ -3,6 +3,7 @@ package controller
 import (
 	"slices"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/base/ptr"
 	"barnabas/internal/kraft/controller/placement"
 	"barnabas/internal/kraft/metadata/image"
@@ -20,7 +21,7 @@ func (a *active) place(partitions, replicas int) (replicaLists, error) {
 
 // usableBrokers are those that may get new replicas.
 func (a *active) usableBrokers() (out []placement.Broker) {
-	for id, b := range a.image.Cluster.Brokers.All() {
+	for id, b := range immut.All(a.image.Cluster.Brokers) {
 		if b.InControlledShutdown && !b.Fenced || !hasUncordoned(b) {
 			continue
 		}

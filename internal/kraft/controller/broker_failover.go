@@ -3,6 +3,7 @@ package controller
 import (
 	"slices"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/controller/failover"
 	"barnabas/internal/kraft/controller/heartbeat"
 	"barnabas/internal/kraft/metadata/image"
@@ -182,7 +183,7 @@ func (a *active) staysFenced(b *image.Broker) bool {
 // unsteadyBrokers returns the brokers that report a stall, or were found silent and have not run steadily since.
 func (a *active) unsteadyBrokers() map[kafka.BrokerID]bool {
 	ids := map[kafka.BrokerID]bool{}
-	for id, b := range a.image.Cluster.Brokers.All() {
+	for id, b := range immut.All(a.image.Cluster.Brokers) {
 		if a.isStalled(id) || a.watch.onProbation(b) {
 			ids[id] = true
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/controller/heartbeat"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/kraft/metadata/metarec"
@@ -157,7 +158,7 @@ func (a *active) checkDirectories(req *kmsg.BrokerRegistrationRequest) ([]kafka.
 			return nil, refuse(kafka.ErrInvalidRegistration, "Duplicate directory ID in request")
 		}
 	}
-	for id, other := range a.image.Cluster.Brokers.All() {
+	for id, other := range immut.All(a.image.Cluster.Brokers) {
 		for _, d := range directories {
 			if id != kafka.BrokerID(req.BrokerID) && slices.Contains(other.Directories, d) {
 				return nil, refuse(kafka.ErrInvalidRegistration, "Broker %d is already registered with directory %s", id, d)
@@ -181,7 +182,7 @@ func (a *active) checkFeatures(req *kmsg.BrokerRegistrationRequest) (out []metar
 		return nil, refuse(kafka.ErrInvalidRegistration, "Request features do not contain 'metadata.version'")
 	}
 	// A feature that the broker does not name is one that it supports at level 0.
-	for name := range a.image.Features.Levels.All() {
+	for name := range immut.All(a.image.Features.Levels) {
 		if known[name] {
 			continue
 		}

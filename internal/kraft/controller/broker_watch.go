@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/controller/failover"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
@@ -85,7 +86,7 @@ func (w *brokerWatch) close() {
 func (w *brokerWatch) setBrokers(img *image.Image) {
 	w.update(func(d *failover.Detector) {
 		var brokers []failover.Broker
-		for id, b := range img.Cluster.Brokers.All() {
+		for id, b := range immut.All(img.Cluster.Brokers) {
 			if len(b.Endpoints) == 0 {
 				continue
 			}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/internal/base/clock"
+	"barnabas/internal/base/immut"
 	"barnabas/internal/base/script"
 	"barnabas/internal/kraft/controller/failover"
 	"barnabas/internal/protocol/kafka"
@@ -114,7 +115,7 @@ func (w *watched) wantFenced(want ...kafka.BrokerID) {
 	w.t.Helper()
 	w.check(w.t)
 	var fenced []kafka.BrokerID
-	for id, b := range w.image().Cluster.Brokers.All() {
+	for id, b := range immut.All(w.image().Cluster.Brokers) {
 		if b.Fenced {
 			fenced = append(fenced, id)
 		}

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/config"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
@@ -29,8 +30,8 @@ func (a *active) resolved() (*config.Broker, topicRules) {
 	if a.config == nil {
 		// What breaks a rule counts as not set; whoever serves configuration says so.
 		a.config, _ = a.o.Config.With(config.Dynamic{
-			Broker:  maps.Collect(a.image.Configs.Of(image.ConfigResource{Type: image.BrokerResource, Name: strconv.Itoa(int(a.o.ID))}).All()),
-			Default: maps.Collect(a.image.Configs.Of(image.ConfigResource{Type: image.BrokerResource}).All()),
+			Broker:  maps.Collect(immut.All(a.image.Configs.Of(image.ConfigResource{Type: image.BrokerResource, Name: strconv.Itoa(int(a.o.ID))}))),
+			Default: maps.Collect(immut.All(a.image.Configs.Of(image.ConfigResource{Type: image.BrokerResource}))),
 		})
 		t, _ := a.config.Topic(nil) // without overrides there is nothing to be wrong
 		a.defaults = topicRules{minISR: t.MinInsyncReplicas, unclean: t.UncleanLeaderElectionEnable}
@@ -49,12 +50,12 @@ func (c *Controller) staticMinISR() int {
 func (a *active) rulesOf(topic *image.Topic) topicRules {
 	_, rules := a.resolved()
 	set := a.image.Configs.Of(image.ConfigResource{Type: image.TopicResource, Name: topic.Name})
-	if text, ok := set.Get(minInsyncReplicas); ok {
+	if text, ok := immut.Get(set, minInsyncReplicas); ok {
 		if n, err := strconv.Atoi(strings.TrimSpace(text)); err == nil {
 			rules.minISR = n
 		}
 	}
-	if text, ok := set.Get(uncleanElection); ok {
+	if text, ok := immut.Get(set, uncleanElection); ok {
 		rules.unclean = strings.EqualFold(strings.TrimSpace(text), "true")
 	}
 	if first := topic.Partition(0); first != nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/config"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/kraft/metadata/metarec"
@@ -105,7 +106,7 @@ func (c *Controller) AlterConfigs(ctx Context, changes []ConfigChange, o AlterCo
 // ConfigurationControlManager).
 func (a *active) alterConfig(change *ConfigChange, o AlterConfigsOptions) ([]metarec.Message, *refusal) {
 	resource := image.ConfigResource{Type: image.ResourceType(change.Type), Name: change.Name}
-	existing := maps.Collect(a.image.Configs.Of(resource).All())
+	existing := maps.Collect(immut.All(a.image.Configs.Of(resource)))
 	if resource.Type == image.TopicResource {
 		if slices.ContainsFunc(change.Ops, isReset) {
 			return a.resetPartitions(change, existing)

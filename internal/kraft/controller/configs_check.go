@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/config"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
@@ -140,7 +141,7 @@ func (a *active) checkResourceExists(resource image.ConfigResource) *refusal {
 		return refuse(kafka.ErrUnknownTopicOrPartition, "The topic '%s' does not exist.", resource.Name)
 	case resource.Type == image.BrokerResource && resource.Name != "":
 		id, _ := strconv.Atoi(resource.Name) // it was read before
-		if _, controller := a.image.Cluster.Controllers.Get(kafka.BrokerID(id)); !controller && a.image.Cluster.Broker(kafka.BrokerID(id)) == nil {
+		if _, controller := immut.Get(a.image.Cluster.Controllers, kafka.BrokerID(id)); !controller && a.image.Cluster.Broker(kafka.BrokerID(id)) == nil {
 			return refuse(kafka.ErrBrokerIDNotRegistered, "No node with id %d found.", id)
 		}
 	}

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/protocol/kafka"
 
@@ -14,7 +15,7 @@ func (c *Controller) UnregisterController(ctx Context, req *kmsg.UnregisterContr
 		name: "unregister controller",
 		decide: func(a *active) (decision, *refusal) {
 			id := kafka.BrokerID(req.ControllerID)
-			_, registered := a.image.Cluster.Controllers.Get(id)
+			_, registered := immut.Get(a.image.Cluster.Controllers, id)
 			switch {
 			case a.version < kafka.MetadataVersionUnregisterController:
 				return decision{}, refuse(kafka.ErrUnsupportedVersion, "The current metadata.version %v does not support unregistering controllers.", a.version)

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/protocol/kafka"
@@ -188,7 +189,7 @@ func (a *active) unsupported(u featureUpdate) string {
 	if reason := levelReason(u, "Local controller", a.o.ID, a.o.Self.Features); reason != "" {
 		return reason
 	}
-	for id, b := range a.image.Cluster.Brokers.All() {
+	for id, b := range immut.All(a.image.Cluster.Brokers) {
 		if reason := levelReason(u, "Broker", id, b.Features); reason != "" {
 			return reason
 		}
@@ -196,13 +197,13 @@ func (a *active) unsupported(u featureUpdate) string {
 	if a.version < kafka.MetadataVersionControllerRecord {
 		return "" // controllers cannot register, so their ranges are unknown
 	}
-	for id, r := range a.image.Cluster.Controllers.All() {
+	for id, r := range immut.All(a.image.Cluster.Controllers) {
 		if reason := levelReason(u, "Controller", id, r.Features); id != a.o.ID && reason != "" {
 			return reason
 		}
 	}
 	for _, id := range a.o.Voters() {
-		if _, registered := a.image.Cluster.Controllers.Get(id); id != a.o.ID && !registered {
+		if _, registered := immut.Get(a.image.Cluster.Controllers, id); id != a.o.ID && !registered {
 			return "controller " + strconv.Itoa(int(id)) + " has not registered, and may not support this feature"
 		}
 	}
@@ -249,13 +250,13 @@ func (a *active) elrRecords() []metarec.Message {
 		r.ResourceType, r.ResourceName, r.Name, r.Value = int8(image.BrokerResource), node, minInsyncReplicas, value
 		out = append(out, r)
 	}
-	if _, ok := a.image.Configs.Of(image.ConfigResource{Type: image.BrokerResource}).Get(minInsyncReplicas); !ok {
+	if _, ok := immut.Get(a.image.Configs.Of(image.ConfigResource{Type: image.BrokerResource}), minInsyncReplicas); !ok {
 		value := strconv.Itoa(a.staticMinISR())
 		put("", &value)
 	}
-	for id := range a.image.Cluster.Brokers.All() {
+	for id := range immut.All(a.image.Cluster.Brokers) {
 		node := strconv.Itoa(int(id))
-		if _, ok := a.image.Configs.Of(image.ConfigResource{Type: image.BrokerResource, Name: node}).Get(minInsyncReplicas); ok {
+		if _, ok := immut.Get(a.image.Configs.Of(image.ConfigResource{Type: image.BrokerResource, Name: node}), minInsyncReplicas); ok {
 			put(node, nil)
 		}
 	}

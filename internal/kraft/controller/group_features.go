@@ -3,6 +3,7 @@ package controller
 import (
 	"strings"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/controller/heartbeat"
 	"barnabas/internal/protocol/kafka"
 )
@@ -27,7 +28,7 @@ func (a *active) brokersLacking(feature string) []kafka.BrokerID {
 		return nil
 	}
 	var lacking []kafka.BrokerID
-	for id, b := range a.image.Cluster.Brokers.All() {
+	for id, b := range immut.All(a.image.Cluster.Brokers) {
 		if epoch, ok := a.servingGroups[id]; !ok || epoch != b.Epoch {
 			lacking = append(lacking, id)
 		}

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/protocol/kafka"
@@ -37,7 +38,7 @@ func (c *Controller) AlterClientQuotas(ctx Context, req *kmsg.AlterClientQuotasR
 				if !once(count, key, func() { row(entry, refuse(kafka.ErrInvalidRequest, "The request names the entity more than once.")) }) {
 					continue
 				}
-				current, _ := a.image.Quotas.Get(key)
+				current, _ := immut.Get(a.image.Quotas, key)
 				made, refused := alterQuota(entry, current)
 				records = append(records, made...)
 				if refused == nil {
@@ -93,7 +94,7 @@ func alterQuota(entry *kmsg.AlterClientQuotasRequestEntry, current *image.Quota)
 		value := 0.0
 		set := false
 		if current != nil {
-			value, set = current.Values.Get(op.Key)
+			value, set = immut.Get(current.Values, op.Key)
 		}
 		if op.Remove {
 			if set {

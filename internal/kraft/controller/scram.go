@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/protocol/kafka"
@@ -86,7 +87,7 @@ func (a *active) missingSCRAMSecret() ([]metarec.Message, error) {
 // ensureSCRAMSecret writes the secret for users that came from the bootstrap records or from
 // another kind of controller. If the disk is full, the next idle record tries again.
 func (c *Controller) ensureSCRAMSecret(a *active) {
-	if a.image.SCRAM.Len() == 0 {
+	if immut.Len(a.image.SCRAM) == 0 {
 		return
 	}
 	records, err := a.missingSCRAMSecret()
@@ -128,7 +129,7 @@ func credentialChanges(img *image.Image, req *kmsg.AlterUserSCRAMCredentialsRequ
 	for _, d := range req.Deletions {
 		if change := begin(d.Name, d.Mechanism); change != nil {
 			change.record = &metarec.RemoveUserScramCredentialRecord{Name: d.Name, Mechanism: d.Mechanism}
-			if _, ok := img.SCRAM.Get(image.SCRAMKey{Mechanism: d.Mechanism, User: d.Name}); !ok {
+			if _, ok := immut.Get(img.SCRAM, image.SCRAMKey{Mechanism: d.Mechanism, User: d.Name}); !ok {
 				change.refused = refuse(kafka.ErrResourceNotFound, "Attempt to delete a user credential that does not exist")
 			}
 		}

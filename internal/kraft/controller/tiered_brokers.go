@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/controller/heartbeat"
 	"barnabas/internal/kraft/controller/placement"
 	"barnabas/internal/kraft/metadata/image"
@@ -96,7 +97,7 @@ func (a *active) checkTieredReplicas(topic string, added []kafka.BrokerID) *refu
 // Fenced brokers count, because they can return without a new registration.
 func (a *active) checkBrokersServeTiering() *refusal {
 	var lacking []kafka.BrokerID
-	for id, b := range a.image.Cluster.Brokers.All() {
+	for id, b := range immut.All(a.image.Cluster.Brokers) {
 		if !declaresTiering(b) {
 			lacking = append(lacking, id)
 		}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/config"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
@@ -35,7 +36,7 @@ func (a *active) checkMetadataGrowth(topic string) *refusal {
 	if refused := a.protectRemoteMetadata(topic, action); refused != nil || topic != kafka.RemoteLogMetadataTopic {
 		return refused
 	}
-	for id, b := range a.image.Cluster.Brokers.All() {
+	for id, b := range immut.All(a.image.Cluster.Brokers) {
 		if declaresTiering(b) {
 			return refuse(kafka.ErrPolicyViolation, "%s is refused while brokers such as %d serve tiered storage. Before any topic is tiered, "+
 				"you can set rlmm.config.remote.log.metadata.topic.num.partitions, restart the brokers and delete the topic. They create it again.", action, id)
@@ -69,13 +70,13 @@ type metadataView struct {
 
 func (a *active) metadataView() metadataView {
 	v := metadataView{brokers: map[string]map[string]string{}}
-	v.topic = maps.Collect(a.image.Configs.Of(image.ConfigResource{Type: image.TopicResource, Name: kafka.RemoteLogMetadataTopic}).All())
+	v.topic = maps.Collect(immut.All(a.image.Configs.Of(image.ConfigResource{Type: image.TopicResource, Name: kafka.RemoteLogMetadataTopic})))
 	names := []string{""}
-	for id := range a.image.Cluster.Brokers.All() {
+	for id := range immut.All(a.image.Cluster.Brokers) {
 		names = append(names, strconv.Itoa(int(id)))
 	}
 	for _, name := range names {
-		if set := maps.Collect(a.image.Configs.Of(image.ConfigResource{Type: image.BrokerResource, Name: name}).All()); name == "" || len(set) > 0 {
+		if set := maps.Collect(immut.All(a.image.Configs.Of(image.ConfigResource{Type: image.BrokerResource, Name: name}))); name == "" || len(set) > 0 {
 			v.brokers[name] = set
 		}
 	}
@@ -128,7 +129,7 @@ func (a *active) checkInheritedCompaction(resource image.ConfigResource, wanted 
 		return nil
 	}
 	for r, values := range a.image.Configs.All() {
-		if _, own := values.Get("cleanup.policy"); r.Type == image.TopicResource && !own && a.image.Configs.IsTiered(r.Name) {
+		if _, own := immut.Get(values, "cleanup.policy"); r.Type == image.TopicResource && !own && a.image.Configs.IsTiered(r.Name) {
 			return refuse(kafka.ErrInvalidConfig, "The tiered topic '%s' would inherit %s=%s, but tiered topics cannot be compacted. Set cleanup.policy=delete on each tiered topic first.", r.Name, key, wanted[key])
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/security/token"
@@ -29,7 +30,7 @@ type tokenIndex map[[sha256.Size]byte]string
 func (a *active) tokensByHMAC() tokenIndex {
 	if a.tokens == nil {
 		a.tokens = tokenIndex{}
-		for id := range a.image.Tokens.Keys() {
+		for id := range immut.Keys(a.image.Tokens) {
 			a.tokens[a.tokenDigest(id)] = id
 		}
 	}
@@ -112,10 +113,10 @@ func (a *active) newToken(requester, owner string, req *kmsg.CreateDelegationTok
 		}
 		r.Renewers = append(r.Renewers, principal)
 	}
-	if size > maxRenewerBytes || len(owner) > maxRenewerBytes || a.image.Tokens.Len() >= maxTokens {
+	if size > maxRenewerBytes || len(owner) > maxRenewerBytes || immut.Len(a.image.Tokens) >= maxTokens {
 		// The response has no field for a message.
 		a.o.Logger.Warn("a delegation token is refused: there are too many tokens, or its principals are too long", "principal", requester,
-			"tokens", a.image.Tokens.Len(), "max_tokens", maxTokens, "max_principal_bytes", maxRenewerBytes)
+			"tokens", immut.Len(a.image.Tokens), "max_tokens", maxTokens, "max_principal_bytes", maxRenewerBytes)
 		return nil, &refusal{code: kafka.ErrPolicyViolation}
 	}
 	id, err := kafka.RandomUUID(a.o.Entropy)
@@ -151,7 +152,7 @@ func (c *Controller) changeToken(ctx Context, key kmsg.Key, hmac []byte, periodM
 				return decision{}, refused
 			}
 			now := a.now.UnixMilli()
-			r, ok := a.image.Tokens.Get(a.tokensByHMAC()[digest])
+			r, ok := immut.Get(a.image.Tokens, a.tokensByHMAC()[digest])
 			var d decision
 			expiry := now
 			switch {
@@ -203,7 +204,7 @@ func removeTokens(ids []string) (d decision) {
 func (c *Controller) sweepTokens(a *active, every time.Duration) time.Time {
 	var ids []string
 	now := c.o.Steps.ForOwn(a.now, c.o.Config.Tokens.ExpiryTimeMs)
-	for id, r := range a.image.Tokens.All() {
+	for id, r := range immut.All(a.image.Tokens) {
 		if tokenExpired(r, now) {
 			ids = append(ids, id)
 			if len(ids) == maxTokensPerSweep {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
 
@@ -106,7 +107,7 @@ func checkHoldChange(resource image.ConfigResource, existing, wanted map[string]
 // restore is not stored, but no partition of a held topic is in an earlier one.
 func (a *active) epochOfAddedPartitions(topic *image.Topic) kafka.LeaderEpoch {
 	configs := a.image.Configs.Of(image.ConfigResource{Type: image.TopicResource, Name: topic.Name})
-	if _, held := configs.Get(kafka.RestoreInProgressKey); held {
+	if _, held := immut.Get(configs, kafka.RestoreInProgressKey); held {
 		return topic.Partition(0).LeaderEpoch
 	}
 	return 0

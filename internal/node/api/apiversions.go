@@ -1,6 +1,7 @@
 package api
 
 import (
+	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/wire"
@@ -55,7 +56,7 @@ func (o *Options) finalized(img *image.Image) []wire.FeatureLevel {
 	if img.Features.MetadataVersion > 0 {
 		out = append(out, wire.FeatureLevel{Name: kafka.FeatureMetadataVersion, Level: int16(img.Features.MetadataVersion)})
 	}
-	for name, level := range img.Features.Levels.All() {
+	for name, level := range immut.All(img.Features.Levels) {
 		out = append(out, wire.FeatureLevel{Name: name, Level: level})
 	}
 	return out

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/protocol/kafka"
@@ -46,7 +47,7 @@ func (b *Broker) describeClientQuotas(c *call) {
 	resp := kmsg.NewPtrDescribeClientQuotasResponse()
 	resp.ErrorMessage = new("")
 	resp.Entries = []kmsg.DescribeClientQuotasResponseEntry{}
-	for q := range b.Image().Quotas.Values() {
+	for q := range immut.Values(b.Image().Quotas) {
 		if !matchesQuotaFilter(q, req) {
 			continue
 		}
@@ -54,7 +55,7 @@ func (b *Broker) describeClientQuotas(c *call) {
 		for _, part := range q.Entity {
 			entry.Entity = append(entry.Entity, kmsg.DescribeClientQuotasResponseEntryEntity{Type: part.EntityType, Name: part.EntityName})
 		}
-		for key, value := range q.Values.All() {
+		for key, value := range immut.All(q.Values) {
 			entry.Values = append(entry.Values, kmsg.DescribeClientQuotasResponseEntryValue{Key: key, Value: value})
 		}
 		resp.Entries = append(resp.Entries, entry)

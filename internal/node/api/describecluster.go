@@ -3,6 +3,7 @@ package api
 import (
 	"fmt"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
 
@@ -59,7 +60,7 @@ func (c *Controller) describeCluster(call *call) {
 	}
 	if ok {
 		resp.ControllerID = int32(c.Quorum().LeaderID)
-		for id, r := range c.Image().Cluster.Controllers.All() {
+		for id, r := range immut.All(c.Image().Cluster.Controllers) {
 			for _, e := range r.EndPoints {
 				if e.Name != call.conn.Listener() {
 					continue
@@ -120,7 +121,7 @@ func (o *Options) someBroker(img *image.Image) kafka.BrokerID {
 	if b := img.Cluster.Broker(o.NodeID); b != nil && !o.fenced(b) {
 		return o.NodeID
 	}
-	for id, b := range img.Cluster.Brokers.All() {
+	for id, b := range immut.All(img.Cluster.Brokers) {
 		if !o.fenced(b) {
 			return id
 		}

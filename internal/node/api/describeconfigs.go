@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/config"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
@@ -103,7 +104,7 @@ func (o *Options) configEntries(c *call, r *kmsg.DescribeConfigsRequestResource)
 
 // configsOf is what is set on a resource.
 func (o *Options) configsOf(kind image.ResourceType, name string) map[string]string {
-	return maps.Collect(o.Image().Configs.Of(image.ConfigResource{Type: kind, Name: name}).All())
+	return maps.Collect(immut.All(o.Image().Configs.Of(image.ConfigResource{Type: kind, Name: name})))
 }
 
 func (o *Options) topicConfigEntries(topic string) ([]config.Entry, kafka.ErrorCode, string) {

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/node/network"
 	"barnabas/internal/protocol/kafka"
@@ -22,7 +23,7 @@ func (o *Options) endpoint(img *image.Image, b *image.Broker, c *network.Conn) (
 		return address{}, false
 	}
 	if b.ID == o.NodeID && o.advertisesNothing(c.Listener()) {
-		return address{host: ownHost(c, e.Host, img.Cluster.Brokers.Len() == 1), port: int32(o.Ports(c.Listener()))}, true
+		return address{host: ownHost(c, e.Host, immut.Len(img.Cluster.Brokers) == 1), port: int32(o.Ports(c.Listener()))}, true
 	}
 	return address{host: e.Host, port: int32(e.Port)}, true
 }
@@ -54,7 +55,7 @@ func (o *Options) advertisesNothing(listener string) bool {
 
 // registered are the brokers that have the client's listener.
 func (o *Options) registered(img *image.Image, c *network.Conn, visit func(*image.Broker, address)) {
-	for _, b := range img.Cluster.Brokers.All() {
+	for _, b := range immut.All(img.Cluster.Brokers) {
 		if at, ok := o.endpoint(img, b, c); ok {
 			visit(b, at)
 		}

@@ -1,6 +1,10 @@
 package api
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+
+	"barnabas/internal/base/immut"
+)
 
 // gathering waits for the parts of an answer that come from several coordinators.
 // Parts may come from any goroutine; what they have written is seen by who is
@@ -45,7 +49,7 @@ func (b *Broker) coordinatesAll(topic string, n int) bool {
 	if n < 0 {
 		return false
 	}
-	for _, br := range img.Cluster.Brokers.All() {
+	for _, br := range immut.All(img.Cluster.Brokers) {
 		if br.Active() {
 			return true
 		}

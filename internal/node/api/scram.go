@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/security/scram"
@@ -56,7 +57,7 @@ func (o *Options) describeUserScramCredentials(c *call) {
 		named[user.Name]++
 	}
 	if len(named) == 0 {
-		for key := range img.SCRAM.Keys() {
+		for key := range immut.Keys(img.SCRAM) {
 			named[key.User] = 1
 		}
 	}
@@ -64,7 +65,7 @@ func (o *Options) describeUserScramCredentials(c *call) {
 	for _, user := range slices.Sorted(maps.Keys(named)) {
 		row := kmsg.DescribeUserSCRAMCredentialsResponseResult{User: user, ErrorMessage: resp.ErrorMessage}
 		for _, h := range []scram.Hash{scram.SHA256, scram.SHA512} {
-			if r, ok := img.SCRAM.Get(image.SCRAMKey{Mechanism: int8(h), User: user}); ok && named[user] == 1 {
+			if r, ok := immut.Get(img.SCRAM, image.SCRAMKey{Mechanism: int8(h), User: user}); ok && named[user] == 1 {
 				row.CredentialInfos = append(row.CredentialInfos, kmsg.DescribeUserSCRAMCredentialsResponseResultCredentialInfo{Mechanism: r.Mechanism, Iterations: r.Iterations})
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/security"
@@ -107,7 +108,7 @@ func (o *Options) describeDelegationToken(c *call) {
 		for _, owner := range req.Owners {
 			named[owner.PrincipalType+":"+owner.PrincipalName] = true
 		}
-		for r := range o.Image().Tokens.Values() {
+		for r := range immut.Values(o.Image().Tokens) {
 			if req.Owners != nil && !tokenInvolves(r, func(principal string) bool { return named[principal] }) {
 				continue
 			}

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/protocol/kafka"
@@ -43,7 +44,7 @@ func userCredential(r *metarec.UserScramCredentialRecord) *scram.Credential {
 }
 
 func (c *credentials) User(h scram.Hash, name string) *scram.Credential {
-	r, ok := c.image().SCRAM.Get(image.SCRAMKey{Mechanism: int8(h), User: name})
+	r, ok := immut.Get(c.image().SCRAM, image.SCRAMKey{Mechanism: int8(h), User: name})
 	if !ok {
 		return nil
 	}
@@ -68,7 +69,7 @@ func (c *credentials) secret(img *image.Image) []byte {
 	if secret, ok := img.SCRAMSecret(); ok {
 		return []byte(secret)
 	}
-	for b := range img.Cluster.Brokers.Values() {
+	for b := range immut.Values(img.Cluster.Brokers) {
 		return b.Incarnation[:]
 	}
 	return c.incarnation[:]
@@ -78,7 +79,7 @@ func (c *credentials) secret(img *image.Image) []byte {
 const maxCredentialForms = 64
 
 func credentialForms(img *image.Image, h scram.Hash) (forms []scram.Form) {
-	for key, r := range img.SCRAM.From(image.SCRAMKey{Mechanism: int8(h)}) {
+	for key, r := range immut.From(img.SCRAM, image.SCRAMKey{Mechanism: int8(h)}) {
 		if key.Mechanism != int8(h) || len(forms) == maxCredentialForms {
 			break
 		}
@@ -91,7 +92,7 @@ func credentialForms(img *image.Image, h scram.Hash) (forms []scram.Form) {
 }
 
 func (c *credentials) Token(h scram.Hash, id string) *scram.Credential {
-	r, ok := c.image().Tokens.Get(id)
+	r, ok := immut.Get(c.image().Tokens, id)
 	if !ok || c.tokens.Key == "" {
 		return nil
 	}

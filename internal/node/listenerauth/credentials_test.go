@@ -30,7 +30,7 @@ func TestATokenActsAsItsOwnerUntilItsFirstLimit(t *testing.T) {
 		{expiry: 2000, most: 2000}, // anybody could compute the password
 	} {
 		img := image.Empty()
-		img.Tokens.Set(immut.NewOwner(), "id",
+		immut.Set(&img.Tokens, immut.NewOwner(), "id",
 			&metarec.DelegationTokenRecord{TokenID: "id", Owner: "User:owner", Requester: "User:other", ExpirationTimestamp: c.expiry, MaxTimestamp: c.most})
 		source := &credentials{image: func() *image.Image { return img }, now: func() time.Time { return time.UnixMilli(1000) }, tokens: token.Cache{Key: c.key}}
 		got := source.Token(scram.SHA256, "id")
@@ -50,7 +50,7 @@ func TestCredentialsAndDecoysFollowTheMetadataOfTheirMechanism(t *testing.T) {
 			t.Errorf("%v: the user exists too early", h)
 		}
 		iterations := int32(5000 + i)
-		img.SCRAM.Set(immut.NewOwner(), image.SCRAMKey{Mechanism: int8(h), User: "bob"}, &metarec.UserScramCredentialRecord{Name: "bob", Iterations: iterations})
+		immut.Set(&img.SCRAM, immut.NewOwner(), image.SCRAMKey{Mechanism: int8(h), User: "bob"}, &metarec.UserScramCredentialRecord{Name: "bob", Iterations: iterations})
 		img.Position.Offset++
 		user := source.User(h, "bob")
 		if forms := source.Decoys(h).Forms; user == nil || user.Iterations != iterations || len(forms) != 1 || forms[0].Iterations != iterations {

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/config"
 	"barnabas/internal/kraft/metadata/image"
 )
@@ -81,7 +82,7 @@ func New(c config.Quotas) *Manager { return &Manager{config: c, seed: maphash.Ma
 
 // Publish takes the quotas of an image. Resolve returns the addresses of an entity of type ip.
 func (m *Manager) Publish(img *image.Image, resolve func(host string) []netip.Addr) {
-	if img.Quotas.Len() == 0 {
+	if immut.Len(img.Quotas) == 0 {
 		m.limits.Store(nil)
 		m.mu.Lock()
 		defer m.mu.Unlock()
@@ -89,7 +90,7 @@ func (m *Manager) Publish(img *image.Image, resolve func(host string) []netip.Ad
 		return
 	}
 	l := &limits{byAddress: map[netip.Addr]float64{}}
-	for q := range img.Quotas.Values() {
+	for q := range immut.Values(img.Quotas) {
 		var e entity
 		var addresses []netip.Addr
 		for _, part := range q.Entity {
@@ -119,7 +120,7 @@ func (m *Manager) Publish(img *image.Image, resolve func(host string) []netip.Ad
 
 func (l *limits) add(q *image.Quota, e entity, addresses []netip.Addr) {
 	for kind := range Kinds {
-		limit, found := q.Values.Get(kind.Key())
+		limit, found := immut.Get(q.Values, kind.Key())
 		switch {
 		case !found || !(limit > 0): // old versions of Apache Kafka stored such values
 		case kind == Connection:

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/broker/replica"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
@@ -171,7 +172,7 @@ func (c *ackChecker) lackingFollowers(p *process, number int, e entry, r *replac
 // have no controller. A controller then waits for the leader's session, as Apache Kafka's does.
 func (c *ackChecker) othersLackController(p *process) bool {
 	var others, reporting int
-	for id, b := range p.broker.image.Cluster.Brokers.All() {
+	for id, b := range immut.All(p.broker.image.Cluster.Brokers) {
 		if id == p.id || b.Fenced {
 			continue
 		}

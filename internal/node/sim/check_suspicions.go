@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
 
@@ -51,7 +52,7 @@ func (c *electionChecker) checkUndisturbed(before *image.Image) {
 			c.w.fail(HealthyIsLeftAlone, "%s-%d goes from leader %d and ISR %v to leader %d and ISR %v", topicName, number, old.Leader, old.ISR, now.Leader, now.ISR)
 		}
 	}
-	for id, b := range c.w.metadata.image().Cluster.Brokers.All() {
+	for id, b := range immut.All(c.w.metadata.image().Cluster.Brokers) {
 		if b.Fenced {
 			c.w.fail(HealthyIsLeftAlone, "broker %d is fenced", id)
 		}

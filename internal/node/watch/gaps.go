@@ -3,6 +3,7 @@ package watch
 import (
 	"maps"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/config"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
@@ -28,8 +29,8 @@ func (g restoredGaps) of(p kafka.TopicPartition) offsetgap.Partition {
 	}
 	topic := g.image.Topics.ByName(p.Topic)
 	overrides := g.image.Configs.Of(image.ConfigResource{Type: image.TopicResource, Name: p.Topic})
-	if _, restored := overrides.Get(kafka.RestoreGapsKey); restored && topic != nil {
-		settings, _ := g.broker.Topic(maps.Collect(overrides.All())) // An invalid value of another key does not matter.
+	if _, restored := immut.Get(overrides, kafka.RestoreGapsKey); restored && topic != nil {
+		settings, _ := g.broker.Topic(maps.Collect(immut.All(overrides))) // An invalid value of another key does not matter.
 		gaps = offsetgap.Decode(topic.ID, settings.RestoreGaps).Gaps
 	}
 	g.decoded[p.Topic] = gaps

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/broker/coordinator/group"
 	"barnabas/internal/broker/coordinator/lag"
 	"barnabas/internal/broker/share"
@@ -116,7 +117,7 @@ func (w *Watcher) disabledFeature(report *GroupReport) string {
 
 func (w *Watcher) deadLettersOff(id string) bool {
 	img := w.opts.Image()
-	topic, _ := img.Configs.Of(image.ConfigResource{Type: image.GroupResource, Name: id}).Get("errors.deadletterqueue.topic.name")
+	topic, _ := immut.Get(img.Configs.Of(image.ConfigResource{Type: image.GroupResource, Name: id}), "errors.deadletterqueue.topic.name")
 	return topic != "" && img.Features.Level(kafka.FeatureShare) < share.DeadLettersLevel
 }
 

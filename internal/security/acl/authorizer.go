@@ -3,6 +3,7 @@ package acl
 import (
 	"sync/atomic"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/security"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -80,14 +81,14 @@ func (a *Authorizer) AllowsAny(c security.Client, op kmsg.ACLOperation, resource
 	}
 	tree := x.trees[typeSlot(resource)]
 	everything := newSearch(c, op)
-	if n := tree.find(Wildcard); n != nil && n.literal.Len() > 0 {
+	if n := tree.find(Wildcard); n != nil && immut.Len(n.literal) > 0 {
 		everything.visit(&n.literal)
 	}
 	if everything.deny != nil || everything.allowed || (a.allowIfNoACL && !everything.hasACLs) {
 		return everything.deny == nil
 	}
 	for _, principal := range [...]string{c.Principal, anyUser} {
-		for key, e := range x.principal.From(principalKey{principal: principal, resource: resource}) {
+		for key, e := range immut.From(x.principal, principalKey{principal: principal, resource: resource}) {
 			if key.principal != principal || key.resource != resource {
 				break
 			}
@@ -127,7 +128,7 @@ func newSearch(c security.Client, op kmsg.ACLOperation) search {
 func (s *search) visit(pattern *byPrincipal) {
 	s.hasACLs = true
 	for _, principal := range [...]string{s.client.Principal, anyUser} {
-		entries, _ := pattern.Get(principal)
+		entries, _ := immut.Get(*pattern, principal)
 		for _, e := range entries {
 			if s.isGrantedBy(e) {
 				s.allowed = true

@@ -47,7 +47,7 @@ type Index struct {
 }
 
 // Len returns the number of ACLs.
-func (x *Index) Len() int { return x.principal.Len() }
+func (x *Index) Len() int { return immut.Len(x.principal) }
 
 // With returns an index without the removed ACLs and with the added ones.
 func (x *Index) With(removed, added []Stored) *Index {
@@ -68,9 +68,9 @@ func (x *Index) With(removed, added []Stored) *Index {
 // set makes e the entry of s, or removes the entry if e is nil.
 func (x *Index) set(owner *immut.Owner, s Stored, e *entry) {
 	if key := (principalKey{principal: s.Principal, resource: s.Resource, id: s.ID}); e != nil {
-		x.principal.Set(owner, key, e)
+		immut.Set(&x.principal, owner, key, e)
 	} else {
-		x.principal.Delete(owner, key)
+		immut.Delete(&x.principal, owner, key)
 	}
 	tree := &x.trees[typeSlot(s.Resource)]
 	*tree = (*tree).with(s.Name, func(n *node) {
@@ -78,18 +78,18 @@ func (x *Index) set(owner *immut.Owner, s Stored, e *entry) {
 		if s.Pattern == kmsg.ACLResourcePatternTypeLiteral {
 			pattern = &n.literal
 		}
-		if pattern.Len() == 0 {
+		if immut.Len(*pattern) == 0 {
 			*pattern = immut.New[string, []*entry](strings.Compare)
 		}
-		old, _ := pattern.Get(s.Principal)
+		old, _ := immut.Get(*pattern, s.Principal)
 		list := slices.DeleteFunc(slices.Clone(old), func(other *entry) bool { return other.ID == s.ID })
 		if e != nil {
 			list = append(list, e)
 		}
 		if len(list) > 0 {
-			pattern.Set(owner, s.Principal, list)
+			immut.Set(pattern, owner, s.Principal, list)
 		} else {
-			pattern.Delete(owner, s.Principal)
+			immut.Delete(pattern, owner, s.Principal)
 		}
 	})
 }
@@ -97,10 +97,10 @@ func (x *Index) set(owner *immut.Owner, s Stored, e *entry) {
 // visitPatterns calls visit with each pattern that applies to a resource and has entries.
 func (x *Index) visitPatterns(resource kmsg.ACLResourceType, name string, visit func(*byPrincipal)) {
 	tree := x.trees[typeSlot(resource)]
-	if n := tree.visitPrefixes(name, visit); n != nil && n.literal.Len() > 0 && name != Wildcard {
+	if n := tree.visitPrefixes(name, visit); n != nil && immut.Len(n.literal) > 0 && name != Wildcard {
 		visit(&n.literal)
 	}
-	if n := tree.find(Wildcard); n != nil && n.literal.Len() > 0 {
+	if n := tree.find(Wildcard); n != nil && immut.Len(n.literal) > 0 {
 		visit(&n.literal)
 	}
 }
@@ -121,24 +121,24 @@ func (x *Index) Find(f Filter) []Stored {
 		for slot := range resourceTypes {
 			x.visitPatterns(kmsg.ACLResourceType(slot), *f.Name, func(pattern *byPrincipal) {
 				if f.Principal != nil {
-					list, _ := pattern.Get(*f.Principal)
+					list, _ := immut.Get(*pattern, *f.Principal)
 					collect(list...)
 					return
 				}
-				for list := range pattern.Values() {
+				for list := range immut.Values(*pattern) {
 					collect(list...)
 				}
 			})
 		}
 	case f.Principal != nil:
-		for key, e := range x.principal.From(principalKey{principal: *f.Principal, resource: -128}) {
+		for key, e := range immut.From(x.principal, principalKey{principal: *f.Principal, resource: -128}) {
 			if key.principal != *f.Principal {
 				break
 			}
 			collect(e)
 		}
 	default:
-		for e := range x.principal.Values() {
+		for e := range immut.Values(x.principal) {
 			collect(e)
 		}
 	}

@@ -42,7 +42,7 @@ func (n *node) find(name string) *node {
 // node of name itself, or nil.
 func (n *node) visitPrefixes(name string, visit func(*byPrincipal)) *node {
 	for n != nil {
-		if n.prefixed.Len() > 0 {
+		if immut.Len(n.prefixed) > 0 {
 			visit(&n.prefixed)
 		}
 		if name == "" {
@@ -100,7 +100,7 @@ func (n *node) split(name string) *node {
 // compact removes a node without entries unless it is a branch.
 func (n *node) compact() *node {
 	switch {
-	case n.literal.Len()+n.prefixed.Len() > 0 || len(n.children) > 1:
+	case immut.Len(n.literal)+immut.Len(n.prefixed) > 0 || len(n.children) > 1:
 		return n
 	case len(n.children) == 0:
 		return nil

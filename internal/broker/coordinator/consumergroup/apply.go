@@ -61,9 +61,9 @@ func (g *Group) Apply(key, value grouprec.Message) *Group {
 		}
 	case *grouprec.ConsumerGroupTargetAssignmentMemberKey:
 		if v, ok := value.(*grouprec.ConsumerGroupTargetAssignmentMemberValue); ok {
-			next.target.Set(o, k.MemberID, targetOf(v))
+			immut.Set(&next.target, o, k.MemberID, targetOf(v))
 		} else {
-			next.target.Delete(o, k.MemberID)
+			immut.Delete(&next.target, o, k.MemberID)
 		}
 	case *grouprec.ConsumerGroupCurrentMemberAssignmentKey:
 		v, _ := value.(*grouprec.ConsumerGroupCurrentMemberAssignmentValue)
@@ -81,7 +81,7 @@ func (g *Group) applyMember(o *immut.Owner, id string, v *grouprec.ConsumerGroup
 	old := g.Member(id)
 	if v == nil {
 		if old != nil {
-			g.members.Delete(o, id)
+			immut.Delete(&g.members, o, id)
 			g.counts.replace(o, old, nil)
 		}
 		return
@@ -133,21 +133,21 @@ func (g *Group) put(o *immut.Owner, m *Member) {
 		m.number = g.next
 		g.table = assign.TimelineTable(g.table, g.Size()+1)
 	}
-	g.members.Set(o, m.ID, m)
+	immut.Set(&g.members, o, m.ID, m)
 	g.counts.replace(o, old, m)
 }
 
 func (g *Group) applyRegex(o *immut.Owner, regex string, v *grouprec.ConsumerGroupRegularExpressionValue) {
 	old := g.Regex(regex)
 	if v == nil {
-		g.regexes.Delete(o, regex)
+		immut.Delete(&g.regexes, o, regex)
 		g.counts.resolve(o, old, nil)
 		return
 	}
 	next := &Resolved{Topics: slices.Clone(v.Topics), Version: v.Version, Time: v.Timestamp}
 	slices.Sort(next.Topics)
 	next.Topics = slices.Compact(next.Topics)
-	g.regexes.Set(o, regex, next)
+	immut.Set(&g.regexes, o, regex, next)
 	g.counts.resolve(o, old, next)
 }
 

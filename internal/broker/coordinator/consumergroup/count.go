@@ -50,12 +50,12 @@ func newCounts() counts {
 
 // bump changes a number of a map; what is 0 is not in it.
 func bump[K any](m *immut.Map[K, int], o *immut.Owner, key K, by int) {
-	n, _ := m.Get(key)
+	n, _ := immut.Get(*m, key)
 	if n += by; n <= 0 {
-		m.Delete(o, key)
+		immut.Delete(m, o, key)
 		return
 	}
-	m.Set(o, key, n)
+	immut.Set(m, o, key, n)
 }
 
 // replace counts a member anew; either may be nil.
@@ -72,12 +72,12 @@ func (c *counts) replace(o *immut.Owner, old, next *Member) {
 		c.hold(o, next)
 	}
 	if old != nil && old.Instance != nil {
-		if id, _ := c.static.Get(*old.Instance); id == old.ID {
-			c.static.Delete(o, *old.Instance)
+		if id, _ := immut.Get(c.static, *old.Instance); id == old.ID {
+			immut.Delete(&c.static, o, *old.Instance)
 		}
 	}
 	if next != nil && next.Instance != nil {
-		c.static.Set(o, *next.Instance, next.ID)
+		immut.Set(&c.static, o, *next.Instance, next.ID)
 	}
 }
 
@@ -96,13 +96,13 @@ func (c *counts) subscribe(o *immut.Owner, m *Member, by int) {
 
 // topic changes the counts of a topic.
 func (c *counts) topic(o *immut.Owner, name string, by subscribers) {
-	n, _ := c.topics.Get(name)
+	n, _ := immut.Get(c.topics, name)
 	n.byName, n.byRegex = max(n.byName+by.byName, 0), max(n.byRegex+by.byRegex, 0)
 	if n == (subscribers{}) {
-		c.topics.Delete(o, name)
+		immut.Delete(&c.topics, o, name)
 		return
 	}
-	c.topics.Set(o, name, n)
+	immut.Set(&c.topics, o, name, n)
 }
 
 // count counts what is cheap to count.
@@ -136,8 +136,8 @@ func (c *counts) release(o *immut.Owner, m *Member) {
 		for _, t := range h {
 			for _, n := range t.Numbers {
 				p := place{t.Topic, n}
-				if epoch, held := c.holders.Get(p); held && epoch == m.Epoch {
-					c.holders.Delete(o, p)
+				if epoch, held := immut.Get(c.holders, p); held && epoch == m.Epoch {
+					immut.Delete(&c.holders, o, p)
 				}
 			}
 		}
@@ -153,8 +153,8 @@ func (c *counts) hold(o *immut.Owner, m *Member) {
 		for _, t := range h {
 			for _, n := range t.Numbers {
 				p := place{t.Topic, n}
-				if epoch, held := c.holders.Get(p); !held || epoch < m.Epoch {
-					c.holders.Set(o, p, m.Epoch)
+				if epoch, held := immut.Get(c.holders, p); !held || epoch < m.Epoch {
+					immut.Set(&c.holders, o, p, m.Epoch)
 				}
 			}
 		}
@@ -177,21 +177,21 @@ func (c *counts) resolve(o *immut.Owner, old, next *Resolved) {
 
 // homogeneous says whether all of n members are subscribed to the same topics.
 func (c *counts) homogeneous(n int) bool {
-	if c.regexes.Len() > 0 {
-		for _, members := range c.regexes.All() {
+	if immut.Len(c.regexes) > 0 {
+		for _, members := range immut.All(c.regexes) {
 			if members != n {
 				return false
 			}
 			break
 		}
-		for _, s := range c.topics.All() {
+		for _, s := range immut.All(c.topics) {
 			if s.byRegex != 1 || s.byName > 0 {
 				return false
 			}
 		}
 		return true
 	}
-	for _, s := range c.topics.All() {
+	for _, s := range immut.All(c.topics) {
 		if s.byName != n {
 			return false
 		}

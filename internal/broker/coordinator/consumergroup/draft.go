@@ -3,6 +3,7 @@ package consumergroup
 import (
 	"slices"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/broker/coordinator/assign"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/protocol/grouprec"
@@ -130,7 +131,7 @@ func (g *Group) Tombstones() []machine.Record {
 	for _, id := range members {
 		list = append(list, targetTombstone(g.ID, id))
 	}
-	for id := range g.target.Keys() {
+	for id := range immut.Keys(g.target) {
 		if g.Member(id) == nil {
 			list = append(list, targetTombstone(g.ID, id))
 		}
@@ -139,7 +140,7 @@ func (g *Group) Tombstones() []machine.Record {
 	for _, id := range members {
 		list = append(list, memberTombstone(g.ID, id))
 	}
-	for regex := range g.regexes.Keys() {
+	for regex := range immut.Keys(g.regexes) {
 		list = append(list, regexTombstone(g.ID, regex))
 	}
 	list = append(list, oldMetadataTombstone(g.ID), record{&grouprec.ConsumerGroupMetadataKey{GroupID: g.ID}, nil})

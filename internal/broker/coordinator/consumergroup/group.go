@@ -48,17 +48,17 @@ func New(id string) *Group {
 }
 
 // Size is the number of members.
-func (g *Group) Size() int { return g.members.Len() }
+func (g *Group) Size() int { return immut.Len(g.members) }
 
 // Member is the member with that id, nil if there is none.
 func (g *Group) Member(id string) *Member {
-	m, _ := g.members.Get(id)
+	m, _ := immut.Get(g.members, id)
 	return m
 }
 
 // Static is the member with that instance id, nil if there is none.
 func (g *Group) Static(instance string) *Member {
-	id, ok := g.counts.static.Get(instance)
+	id, ok := immut.Get(g.counts.static, instance)
 	if !ok {
 		return nil
 	}
@@ -66,14 +66,14 @@ func (g *Group) Static(instance string) *Member {
 }
 
 // Members are all members by their ids.
-func (g *Group) Members() iter.Seq[*Member] { return g.members.Values() }
+func (g *Group) Members() iter.Seq[*Member] { return immut.Values(g.members) }
 
 // InOrder are the ids of the members in the order in which Apache's map of them walks.
 func (g *Group) InOrder() []string { return g.inOrder() }
 
 // inOrder are the members in the order in which Apache's map of them walks.
 func (g *Group) inOrder() []string {
-	members := slices.Collect(g.members.Values())
+	members := slices.Collect(immut.Values(g.members))
 	slices.SortFunc(members, func(a, b *Member) int { return cmp.Compare(a.number, b.number) })
 	ids := make([]string, len(members))
 	for i, m := range members {
@@ -84,43 +84,43 @@ func (g *Group) inOrder() []string {
 
 // Target is what a member is to have.
 func (g *Group) Target(member string) assign.Assignment {
-	a, _ := g.target.Get(member)
+	a, _ := immut.Get(g.target, member)
 	return a
 }
 
 // Subscribed says whether a member is subscribed to the topic, by its name or by a
 // regular expression.
 func (g *Group) Subscribed(topic string) bool {
-	_, is := g.counts.topics.Get(topic)
+	_, is := immut.Get(g.counts.topics, topic)
 	return is
 }
 
 // Topics are the names of the topics that members are subscribed to.
-func (g *Group) Topics() iter.Seq[string] { return g.counts.topics.Keys() }
+func (g *Group) Topics() iter.Seq[string] { return immut.Keys(g.counts.topics) }
 
 // Regex is what a regular expression matches, nil if it is not resolved.
 func (g *Group) Regex(regex string) *Resolved {
-	r, _ := g.regexes.Get(regex)
+	r, _ := immut.Get(g.regexes, regex)
 	return r
 }
 
 // ResolvedCount is the number of regular expressions that are resolved.
-func (g *Group) ResolvedCount() int { return g.regexes.Len() }
+func (g *Group) ResolvedCount() int { return immut.Len(g.regexes) }
 
 // Resolved are all regular expressions that are resolved.
-func (g *Group) Resolved() iter.Seq2[string, *Resolved] { return g.regexes.All() }
+func (g *Group) Resolved() iter.Seq2[string, *Resolved] { return immut.All(g.regexes) }
 
 // Subscribers is the number of members that are subscribed to a regular expression.
 func (g *Group) Subscribers(regex string) int {
-	n, _ := g.counts.regexes.Get(regex)
+	n, _ := immut.Get(g.counts.regexes, regex)
 	return n
 }
 
 // RegexCount is the number of regular expressions of the members.
-func (g *Group) RegexCount() int { return g.counts.regexes.Len() }
+func (g *Group) RegexCount() int { return immut.Len(g.counts.regexes) }
 
 // SubscribedRegexes are the regular expressions of the members.
-func (g *Group) SubscribedRegexes() []string { return slices.Collect(g.counts.regexes.Keys()) }
+func (g *Group) SubscribedRegexes() []string { return slices.Collect(immut.Keys(g.counts.regexes)) }
 
 // Bytes is about what the members take of memory, without what they hold.
 func (g *Group) Bytes() int64 { return g.counts.bytes }
@@ -131,7 +131,7 @@ func (g *Group) ClassicSize() int { return g.counts.classic }
 // Holder is the member epoch with which somebody holds a partition; ok is false if
 // nobody does.
 func (g *Group) Holder(topic kafka.UUID, partition int32) (epoch int32, ok bool) {
-	return g.counts.holders.Get(place{topic, partition})
+	return immut.Get(g.counts.holders, place{topic, partition})
 }
 
 // Assignor is the assignor that most members ask for; with as many votes the one that
@@ -139,7 +139,7 @@ func (g *Group) Holder(topic kafka.UUID, partition int32) (epoch int32, ok bool)
 func (g *Group) Assignor() string {
 	best, most := "", 0
 	for _, name := range []string{assign.NameUniform, assign.NameRange} {
-		if n, _ := g.counts.assignors.Get(name); n > most {
+		if n, _ := immut.Get(g.counts.assignors, name); n > most {
 			best, most = name, n
 		}
 	}
@@ -162,7 +162,7 @@ func (g *Group) State() string {
 	case g.Epoch > g.TargetEpoch:
 		return StateAssigning
 	}
-	if n, _ := g.counts.stable.Get(g.TargetEpoch); n < g.Size() {
+	if n, _ := immut.Get(g.counts.stable, g.TargetEpoch); n < g.Size() {
 		return StateReconciling
 	}
 	return StateStable
@@ -179,7 +179,7 @@ func (g *Group) SupportsClassic(protocolType string, protocols []string) bool {
 		return true
 	}
 	return slices.ContainsFunc(protocols, func(name string) bool {
-		n, _ := g.counts.protocols.Get(name)
+		n, _ := immut.Get(g.counts.protocols, name)
 		return n == g.counts.classic
 	})
 }

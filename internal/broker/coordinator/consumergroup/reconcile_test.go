@@ -56,7 +56,7 @@ func TestSubscriptionIsTheUnionOfNamesAndRegularExpression(t *testing.T) {
 		{named: []string{"t", "u"}, matched: []string{"u", "v"}},
 	} {
 		g := New("g")
-		g.regexes.Set(new(immut.Owner), "r", &Resolved{Topics: tc.matched})
+		immut.Set(&g.regexes, new(immut.Owner), "r", &Resolved{Topics: tc.matched})
 		got := g.namesOf(&Member{Topics: tc.named, Regex: "r"})
 		if !slices.Equal(slices.Sorted(slices.Values(got)), []string{"t", "u", "v"}) {
 			t.Errorf("%+v: %v", tc, got)
@@ -87,7 +87,7 @@ func TestRemovalOfAReplacedStaticMemberKeepsItsSuccessor(t *testing.T) {
 	c.replace(owner, nil, replaced)
 	c.replace(owner, nil, &Member{ID: "b", Instance: &instance})
 	c.replace(owner, replaced, nil)
-	if id, _ := c.static.Get(instance); id != "b" {
+	if id, _ := immut.Get(c.static, instance); id != "b" {
 		t.Errorf("the instance belongs to %q", id)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/broker/coordinator/assign"
 	"barnabas/internal/protocol/kafka"
 )
@@ -47,7 +48,7 @@ func (d *Draft) Assign(now time.Time, assignor string, topics Topics) error {
 		return err
 	}
 	for i, id := range ids {
-		if old, has := d.target.Get(id); !has || !old.Equal(next[i]) {
+		if old, has := immut.Get(d.target, id); !has || !old.Equal(next[i]) {
 			d.SetTarget(id, next[i])
 		}
 	}

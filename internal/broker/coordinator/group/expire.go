@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/protocol/kafka"
 )
@@ -50,7 +51,7 @@ func (c *Core) expireOffsets(now time.Time) []machine.Decision {
 func (c *Core) expired(now time.Time, id string, e *entry) (records []machine.Record, all bool) {
 	set, _ := c.offsets.partitions.Get(id)
 	_, open := c.offsets.open.Get(id)
-	if set.Len() == 0 {
+	if immut.Len(set) == 0 {
 		return nil, !open
 	}
 	since, expires := e.retentionBegins()
@@ -58,7 +59,7 @@ func (c *Core) expired(now time.Time, id string, e *entry) (records []machine.Re
 		return nil, false
 	}
 	all = !open
-	for tp := range set.Keys() {
+	for tp := range immut.Keys(set) {
 		key := offsetKey{id, tp}
 		v := c.offsets.get(key)
 		if e.subscribed(tp.Topic) || c.offsets.isPending(key) || !c.isExpired(now, v, since) {
@@ -147,7 +148,7 @@ func (c *Core) deleteOffsetsOfTopics() []machine.Decision {
 		}
 	}
 	for _, set := range c.offsets.pending.All() {
-		for key, v := range set.All() {
+		for key, v := range immut.All(set) {
 			if ofDeleted(key, v) && c.offsets.get(key) == nil {
 				keys = append(keys, key)
 			}

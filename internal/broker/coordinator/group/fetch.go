@@ -1,6 +1,7 @@
 package group
 
 import (
+	"barnabas/internal/base/immut"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/protocol/kafka"
 
@@ -69,7 +70,7 @@ func (c *Core) fetchAll(group string, stable bool) []kmsg.OffsetFetchResponseGro
 		set, _ = c.offsets.partitions.Get(group)
 	}
 	topics := []kmsg.OffsetFetchResponseGroupTopic{}
-	for tp := range set.Keys() {
+	for tp := range immut.Keys(set) {
 		p, v := c.fetchOne(offsetKey{group, tp}, stable)
 		last := len(topics) - 1
 		if last < 0 || topics[last].Topic != tp.Topic {

@@ -69,7 +69,7 @@ func (s *offsetStore) set(key offsetKey, v *committed) {
 		if !ok {
 			set = immut.New[kafka.TopicPartition, struct{}](kafka.TopicPartition.Compare)
 		}
-		set.Set(immut.NewOwner(), key.TopicPartition, struct{}{})
+		immut.Set(&set, immut.NewOwner(), key.TopicPartition, struct{}{})
 		s.partitions.Set(key.group, set)
 	}
 	s.values.Set(key, v)
@@ -80,16 +80,16 @@ func (s *offsetStore) remove(key offsetKey) {
 	if _, known := s.values.Get(key); known {
 		s.values.Delete(key)
 		set, _ := s.partitions.Get(key.group)
-		set.Delete(immut.NewOwner(), key.TopicPartition)
-		if set.Len() == 0 {
+		immut.Delete(&set, immut.NewOwner(), key.TopicPartition)
+		if immut.Len(set) == 0 {
 			s.partitions.Delete(key.group)
 		} else {
 			s.partitions.Set(key.group, set)
 		}
 	}
 	open, _ := s.open.Get(key.group)
-	for id := range open.Keys() {
-		if set, ok := s.pending.Get(id); ok && set.Delete(immut.NewOwner(), key) {
+	for id := range immut.Keys(open) {
+		if set, ok := s.pending.Get(id); ok && immut.Delete(&set, immut.NewOwner(), key) {
 			s.pending.Set(id, set)
 			if !hasGroup(set, key.group) {
 				s.closeFor(key.group, id)
@@ -100,7 +100,7 @@ func (s *offsetStore) remove(key offsetKey) {
 
 // hasGroup says whether one of the offsets is of the group.
 func hasGroup(set pendingSet, group string) bool {
-	for key := range set.From(offsetKey{group: group}) {
+	for key := range immut.From(set, offsetKey{group: group}) {
 		return key.group == group
 	}
 	return false
@@ -112,14 +112,14 @@ func (s *offsetStore) setPending(id kafka.ProducerID, key offsetKey, v *committe
 	if !ok {
 		set = immut.New[offsetKey, *committed](compareKeys)
 	}
-	set.Set(immut.NewOwner(), key, v)
+	immut.Set(&set, immut.NewOwner(), key, v)
 	s.pending.Set(id, set)
 	open, ok := s.open.Get(key.group)
 	if !ok {
 		open = immut.New[kafka.ProducerID, struct{}](cmp.Compare[kafka.ProducerID])
 	}
-	if _, known := open.Get(id); !known {
-		open.Set(immut.NewOwner(), id, struct{}{})
+	if _, known := immut.Get(open, id); !known {
+		immut.Set(&open, immut.NewOwner(), id, struct{}{})
 		s.open.Set(key.group, open)
 	}
 }
@@ -132,7 +132,7 @@ func (s *offsetStore) end(id kafka.ProducerID, commit bool) {
 		return
 	}
 	s.pending.Delete(id)
-	for key, v := range set.All() {
+	for key, v := range immut.All(set) {
 		s.closeFor(key.group, id)
 		if old := s.get(key); commit && (old == nil || v.record > old.record) {
 			s.set(key, v)
@@ -142,10 +142,10 @@ func (s *offsetStore) end(id kafka.ProducerID, commit bool) {
 
 func (s *offsetStore) closeFor(group string, id kafka.ProducerID) {
 	open, ok := s.open.Get(group)
-	if !ok || !open.Delete(immut.NewOwner(), id) {
+	if !ok || !immut.Delete(&open, immut.NewOwner(), id) {
 		return
 	}
-	if open.Len() == 0 {
+	if immut.Len(open) == 0 {
 		s.open.Delete(group)
 	} else {
 		s.open.Set(group, open)
@@ -158,9 +158,9 @@ func (s *offsetStore) isPending(key offsetKey) bool {
 	if !ok {
 		return false
 	}
-	for id := range open.Keys() {
+	for id := range immut.Keys(open) {
 		if set, ok := s.pending.Get(id); ok {
-			if _, is := set.Get(key); is {
+			if _, is := immut.Get(set, key); is {
 				return true
 			}
 		}
@@ -172,13 +172,13 @@ func (s *offsetStore) isPending(key offsetKey) bool {
 func (s *offsetStore) ofGroup(group string) []offsetKey {
 	var keys []offsetKey
 	set, _ := s.partitions.Get(group)
-	for tp := range set.Keys() {
+	for tp := range immut.Keys(set) {
 		keys = append(keys, offsetKey{group, tp})
 	}
 	open, _ := s.open.Get(group)
-	for id := range open.Keys() {
+	for id := range immut.Keys(open) {
 		pending, _ := s.pending.Get(id)
-		for key := range pending.Keys() {
+		for key := range immut.Keys(pending) {
 			if key.group == group && s.get(key) == nil {
 				keys = append(keys, key)
 			}

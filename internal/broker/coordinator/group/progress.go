@@ -4,6 +4,7 @@ import (
 	"iter"
 	"slices"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/broker/coordinator/consumergroup"
 	"barnabas/internal/broker/coordinator/lag"
 	"barnabas/internal/broker/coordinator/streamsgroup"
@@ -32,7 +33,7 @@ func (c *Core) Progress(limit int, tell func(Progress)) (left int) {
 		members, stable := c.membership(holding.Group)
 		alive := stable && members > 0
 		partitions, _ := c.offsets.partitions.GetCommitted(holding.Group)
-		for tp := range partitions.Keys() {
+		for tp := range immut.Keys(partitions) {
 			v, _ := c.offsets.values.GetCommitted(offsetKey{holding.Group, tp})
 			tell(Progress{Group: holding.Group, TopicPartition: tp, Committed: v.offset, Alive: alive, Members: holding.Members})
 		}
@@ -44,7 +45,7 @@ func (c *Core) Progress(limit int, tell func(Progress)) (left int) {
 func (c *Core) holdings(yield func(lag.Holding) bool) {
 	for id, partitions := range c.offsets.partitions.AllCommitted() {
 		members, _ := c.membership(id)
-		if !yield(lag.Holding{Group: id, Partitions: partitions.Len(), Members: members > 0}) {
+		if !yield(lag.Holding{Group: id, Partitions: immut.Len(partitions), Members: members > 0}) {
 			return
 		}
 	}

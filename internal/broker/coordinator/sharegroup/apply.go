@@ -58,9 +58,9 @@ func (g *Group) Apply(key, value grouprec.Message) *Group {
 		next.TargetTime = v.AssignmentTimestamp
 	case *grouprec.ShareGroupTargetAssignmentMemberKey:
 		if v, ok := value.(*grouprec.ShareGroupTargetAssignmentMemberValue); ok {
-			next.target.Set(o, k.MemberID, assignmentOf(v.TopicPartitions))
+			immut.Set(&next.target, o, k.MemberID, assignmentOf(v.TopicPartitions))
 		} else {
-			next.target.Delete(o, k.MemberID)
+			immut.Delete(&next.target, o, k.MemberID)
 		}
 	case *grouprec.ShareGroupCurrentMemberAssignmentKey:
 		v, _ := value.(*grouprec.ShareGroupCurrentMemberAssignmentValue)
@@ -80,7 +80,7 @@ func (g *Group) applyMember(o *immut.Owner, id string, v *grouprec.ShareGroupMem
 		g.countSubscribers(o, old.Topics, -1)
 	}
 	if v == nil {
-		g.members.Delete(o, id)
+		immut.Delete(&g.members, o, id)
 		return
 	}
 	m := g.copyOf(id)
@@ -90,7 +90,7 @@ func (g *Group) applyMember(o *immut.Owner, id string, v *grouprec.ShareGroupMem
 	m.Topics = sortedSet(v.SubscribedTopicNames)
 	g.bytes += m.Bytes()
 	g.countSubscribers(o, m.Topics, 1)
-	g.members.Set(o, id, m)
+	immut.Set(&g.members, o, id, m)
 }
 
 func (g *Group) applyCurrent(o *immut.Owner, id string, v *grouprec.ShareGroupCurrentMemberAssignmentValue) {
@@ -106,7 +106,7 @@ func (g *Group) applyCurrent(o *immut.Owner, id string, v *grouprec.ShareGroupCu
 	m.PreviousEpoch = v.PreviousMemberEpoch
 	m.Assigned = assignmentOf(v.AssignedPartitions)
 	g.bytes += m.Bytes() - old.Bytes()
-	g.members.Set(o, id, m)
+	immut.Set(&g.members, o, id, m)
 }
 
 // copyOf returns a copy of a member that the caller may change, or a new member.
@@ -121,11 +121,11 @@ func (g *Group) copyOf(id string) *Member {
 
 func (g *Group) countSubscribers(o *immut.Owner, topics []string, by int) {
 	for _, name := range topics {
-		n, _ := g.subscribers.Get(name)
+		n, _ := immut.Get(g.subscribers, name)
 		if n+by == 0 {
-			g.subscribers.Delete(o, name)
+			immut.Delete(&g.subscribers, o, name)
 		} else {
-			g.subscribers.Set(o, name, n+by)
+			immut.Set(&g.subscribers, o, name, n+by)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package sharegroup
 
 import (
+	"barnabas/internal/base/immut"
 	"barnabas/internal/broker/coordinator/assign"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/protocol/grouprec"
@@ -86,7 +87,7 @@ func (d *Draft) Remove(member string) {
 // Apache Kafka's replay requires.
 func (g *Group) Tombstones() []machine.Record {
 	d := Begin(g)
-	for member := range g.target.Keys() {
+	for member := range immut.Keys(g.target) {
 		d.put(&grouprec.ShareGroupTargetAssignmentMemberKey{GroupID: g.ID, MemberID: member}, nil)
 	}
 	d.put(&grouprec.ShareGroupTargetAssignmentMetadataKey{GroupID: g.ID}, nil)

@@ -66,25 +66,25 @@ func New(id string) *Group {
 func NewMember(id string) *Member { return &Member{ID: id, PreviousEpoch: EpochLeaving} }
 
 // Size returns the number of members.
-func (g *Group) Size() int { return g.members.Len() }
+func (g *Group) Size() int { return immut.Len(g.members) }
 
 // Member returns the member with that id, or nil.
 func (g *Group) Member(id string) *Member {
-	m, _ := g.members.Get(id)
+	m, _ := immut.Get(g.members, id)
 	return m
 }
 
 // Members returns the members in the order of their ids.
-func (g *Group) Members() iter.Seq[*Member] { return g.members.Values() }
+func (g *Group) Members() iter.Seq[*Member] { return immut.Values(g.members) }
 
 // Target returns a member's target assignment.
 func (g *Group) Target(member string) assign.Assignment {
-	a, _ := g.target.Get(member)
+	a, _ := immut.Get(g.target, member)
 	return a
 }
 
 // Topics returns the sorted names of the topics that members subscribe to.
-func (g *Group) Topics() iter.Seq[string] { return g.subscribers.Keys() }
+func (g *Group) Topics() iter.Seq[string] { return immut.Keys(g.subscribers) }
 
 // Bytes estimates the memory that the members' ids and subscriptions take.
 func (g *Group) Bytes() int64 { return g.bytes }

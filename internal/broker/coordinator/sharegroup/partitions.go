@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"slices"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/broker/coordinator/consumergroup"
 	"barnabas/internal/protocol/kafka"
 )
@@ -194,7 +195,7 @@ func (g *Group) Abandoned(topics consumergroup.Topics) Set {
 }
 
 func (g *Group) subscribes(topic string) bool {
-	_, found := g.subscribers.Get(topic)
+	_, found := immut.Get(g.subscribers, topic)
 	return found
 }
 

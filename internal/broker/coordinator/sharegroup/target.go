@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/broker/coordinator/assign"
 	"barnabas/internal/broker/coordinator/consumergroup"
 )
@@ -40,7 +41,7 @@ func (d *Draft) Assign(now time.Time, topics consumergroup.Topics) {
 		previous[i] = d.Target(m.ID)
 	}
 	for i, next := range simple(members, previous, d.assignable(topics)) {
-		if _, stored := d.target.Get(members[i].ID); !stored || !next.Equal(previous[i]) {
+		if _, stored := immut.Get(d.target, members[i].ID); !stored || !next.Equal(previous[i]) {
 			d.setTarget(members[i].ID, next)
 		}
 	}

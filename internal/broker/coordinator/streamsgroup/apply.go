@@ -72,12 +72,12 @@ func (g *Group) Apply(key, value grouprec.Message) *Group {
 func (g *Group) applyTarget(o *immut.Owner, id string, v *grouprec.StreamsGroupTargetAssignmentMemberValue) {
 	g.index.bytes -= taskBytes * int64(g.Target(id).Len())
 	if v == nil {
-		g.target.Delete(o, id)
+		immut.Delete(&g.target, o, id)
 		return
 	}
 	target := Assignment{targetTasks(v.ActiveTasks), targetTasks(v.StandbyTasks), targetTasks(v.WarmupTasks)}
 	g.index.bytes += taskBytes * int64(target.Len())
-	g.target.Set(o, id, target)
+	immut.Set(&g.target, o, id, target)
 }
 
 func targetTasks(records []grouprec.AssignedTasks) Tasks {
@@ -91,7 +91,7 @@ func targetTasks(records []grouprec.AssignedTasks) Tasks {
 func (g *Group) applyMetadata(o *immut.Owner, id string, v *grouprec.StreamsGroupMemberMetadataValue) {
 	if v == nil {
 		g.index.replace(o, g.Member(id), nil)
-		g.members.Delete(o, id)
+		immut.Delete(&g.members, o, id)
 		return
 	}
 	m := g.copyMember(id)
@@ -176,5 +176,5 @@ func (g *Group) put(o *immut.Owner, m *Member) {
 		m.arrival = g.arrivals
 	}
 	g.index.replace(o, old, m)
-	g.members.Set(o, m.ID, m)
+	immut.Set(&g.members, o, m.ID, m)
 }

@@ -3,6 +3,7 @@ package streamsgroup
 import (
 	"slices"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/protocol/grouprec"
 )
@@ -169,7 +170,7 @@ func (d *Draft) Replace(old *Member, id string) {
 // Tombstones delete a group that has no members.
 func (g *Group) Tombstones() []machine.Record {
 	var records []machine.Record
-	for id := range g.target.Keys() {
+	for id := range immut.Keys(g.target) {
 		records = append(records, tombstone(&grouprec.StreamsGroupTargetAssignmentMemberKey{GroupID: g.ID, MemberID: id}))
 	}
 	return append(records,

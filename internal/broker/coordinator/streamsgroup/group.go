@@ -50,17 +50,17 @@ func New(id string) *Group {
 func (g *Group) Epoch() int32 { return g.Metadata.Epoch }
 
 // Size is the number of members.
-func (g *Group) Size() int { return g.members.Len() }
+func (g *Group) Size() int { return immut.Len(g.members) }
 
 // Member returns the member with that id, or nil.
 func (g *Group) Member(id string) *Member {
-	m, _ := g.members.Get(id)
+	m, _ := immut.Get(g.members, id)
 	return m
 }
 
 // Static returns the member with that instance id, or nil.
 func (g *Group) Static(instance string) *Member {
-	id, ok := g.index.static.Get(instance)
+	id, ok := immut.Get(g.index.static, instance)
 	if !ok {
 		return nil
 	}
@@ -68,11 +68,11 @@ func (g *Group) Static(instance string) *Member {
 }
 
 // Members yields the members in the order of their ids.
-func (g *Group) Members() iter.Seq[*Member] { return g.members.Values() }
+func (g *Group) Members() iter.Seq[*Member] { return immut.Values(g.members) }
 
 // Target is what a member is to hold.
 func (g *Group) Target(member string) Assignment {
-	a, _ := g.target.Get(member)
+	a, _ := immut.Get(g.target, member)
 	return a
 }
 
@@ -95,7 +95,7 @@ const (
 
 // State returns one of the states above.
 func (g *Group) State() string {
-	stable, _ := g.index.stable.Get(g.TargetEpoch)
+	stable, _ := immut.Get(g.index.stable, g.TargetEpoch)
 	switch {
 	case g.Size() == 0:
 		return StateEmpty

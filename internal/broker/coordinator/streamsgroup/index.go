@@ -60,9 +60,9 @@ func (x *index) countMember(o *immut.Owner, m *Member, by int) {
 		return
 	}
 	if by > 0 {
-		x.static.Set(o, *m.Instance, m.ID)
-	} else if id, _ := x.static.Get(*m.Instance); id == m.ID {
-		x.static.Delete(o, *m.Instance)
+		immut.Set(&x.static, o, *m.Instance, m.ID)
+	} else if id, _ := immut.Get(x.static, *m.Instance); id == m.ID {
+		immut.Delete(&x.static, o, *m.Instance)
 	}
 }
 
@@ -78,20 +78,20 @@ func (x *index) countTasks(o *immut.Owner, m *Member, by int) {
 }
 
 func count[K any](o *immut.Owner, counts *immut.Map[K, int], key K, by int) {
-	n, _ := counts.Get(key)
+	n, _ := immut.Get(*counts, key)
 	if n+by == 0 {
-		counts.Delete(o, key)
+		immut.Delete(counts, o, key)
 		return
 	}
-	counts.Set(o, key, n+by)
+	immut.Set(counts, o, key, n+by)
 }
 
 func (x *index) isActive(t Task) bool {
-	_, ok := x.active.Get(t)
+	_, ok := immut.Get(x.active, t)
 	return ok
 }
 
 func (x *index) isInProcess(t Task, process string) bool {
-	_, ok := x.local.Get(localTask{task: t, process: process})
+	_, ok := immut.Get(x.local, localTask{task: t, process: process})
 	return ok
 }

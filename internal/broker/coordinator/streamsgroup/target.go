@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/broker/coordinator/assign"
 	"barnabas/internal/broker/coordinator/streamsgroup/sticky"
 	"barnabas/internal/broker/coordinator/streamsgroup/topology"
@@ -89,7 +90,7 @@ func (d *Draft) Assign(now time.Time, t *topology.Configured, standbys int, offs
 	}
 	for i, result := range sticky.Assign(subtopologies, members, standbys) {
 		target := Assignment{Active: fromAssignor(result.Active), Standby: fromAssignor(result.Standby)}
-		if old, ok := d.target.Get(members[i].ID); !ok || !old.Equal(target) {
+		if old, ok := immut.Get(d.target, members[i].ID); !ok || !old.Equal(target) {
 			d.setTarget(members[i].ID, target)
 		}
 	}

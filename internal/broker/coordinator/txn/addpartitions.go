@@ -51,8 +51,8 @@ func (c *Core) AddPartitions(now time.Time, r Partitions, answer func(kafka.Erro
 	}
 	owner := immut.NewOwner()
 	for _, tp := range r.List {
-		if _, there := partitions.Get(tp); !there {
-			partitions.Set(owner, tp, struct{}{})
+		if _, there := immut.Get(partitions, tp); !there {
+			immut.Set(&partitions, owner, tp, struct{}{})
 			added = true
 		}
 	}
@@ -90,7 +90,7 @@ func (c *Core) Verify(r Partitions, answer func([]kafka.ErrorCode)) machine.Deci
 		if all != kafka.ErrNone {
 			continue
 		}
-		if _, there := t.partitions.Get(tp); !there {
+		if _, there := immut.Get(t.partitions, tp); !there {
 			codes[i] = kafka.ErrTransactionAbortable
 		}
 	}

@@ -44,7 +44,7 @@ func (t *transaction) value(version int16) []byte {
 // topics are the partitions by topic.
 func (t *transaction) topics() []kmsg.TxnMetadataValueTopic {
 	out := []kmsg.TxnMetadataValueTopic{}
-	for tp := range t.partitions.Keys() {
+	for tp := range immut.Keys(t.partitions) {
 		if n := len(out); n == 0 || out[n-1].Topic != tp.Topic {
 			topic := kmsg.NewTxnMetadataValueTopic()
 			topic.Topic = tp.Topic
@@ -135,7 +135,7 @@ func read(id string, value []byte) (*transaction, error) {
 	owner := immut.NewOwner()
 	for i := range v.Topics {
 		for _, p := range v.Topics[i].Partitions {
-			t.partitions.Set(owner, kafka.TopicPartition{Topic: v.Topics[i].Topic, Partition: p}, struct{}{})
+			immut.Set(&t.partitions, owner, kafka.TopicPartition{Topic: v.Topics[i].Topic, Partition: p}, struct{}{})
 		}
 	}
 	return t, nil

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/machine"
 )
@@ -87,7 +88,7 @@ func FuzzRead(f *testing.F) {
 	for _, version := range []int16{0, 1} {
 		for state := range stateNames {
 			t := &transaction{id: "a", producer: 1, previous: 2, next: 3, nextEpoch: 4, epoch: 5, state: State(state), partitions: noPartitions()}
-			t.partitions.Set(nil, partitions("t-0")[0], struct{}{})
+			immut.Set(&t.partitions, nil, partitions("t-0")[0], struct{}{})
 			f.Add(t.value(version))
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/base/script"
 	"barnabas/internal/protocol/kafka"
 
@@ -255,7 +256,7 @@ func (s *stage) put(c script.Command) {
 		t.startMs = s.Now.UnixMilli()
 	}
 	for _, tp := range partitions(c.Args["partitions"]) {
-		t.partitions.Set(nil, tp, struct{}{})
+		immut.Set(&t.partitions, nil, tp, struct{}{})
 	}
 	s.rig.Log = append(s.rig.Log, loggedState(t))
 	s.told = 0

@@ -91,7 +91,7 @@ const overhead = 400
 // bytes is about what it takes in memory.
 func (t *transaction) bytes() int64 {
 	n := int64(overhead + len(t.id))
-	for tp := range t.partitions.Keys() {
+	for tp := range immut.Keys(t.partitions) {
 		n += int64(48 + len(tp.Topic))
 	}
 	return n
@@ -99,8 +99,8 @@ func (t *transaction) bytes() int64 {
 
 // list are its partitions.
 func (t *transaction) list() []kafka.TopicPartition {
-	out := make([]kafka.TopicPartition, 0, t.partitions.Len())
-	for tp := range t.partitions.Keys() {
+	out := make([]kafka.TopicPartition, 0, immut.Len(t.partitions))
+	for tp := range immut.Keys(t.partitions) {
 		out = append(out, tp)
 	}
 	return out

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/cli/argparse"
 	"barnabas/internal/config"
 	"barnabas/internal/kraft/metadata/image"
@@ -90,7 +91,7 @@ func (r *run) printPosition(s *survivor) {
 		field("Last record", time.UnixMilli(at).UTC().Format(time.RFC3339))
 	}
 	field("Quorum epoch", s.Epoch)
-	field("Metadata", fmt.Sprintf("%d topics, %d partitions, %d brokers", s.image.Topics.Len(), s.image.Topics.Partitions(), s.image.Cluster.Brokers.Len()))
+	field("Metadata", fmt.Sprintf("%d topics, %d partitions, %d brokers", s.image.Topics.Len(), s.image.Topics.Partitions(), immut.Len(s.image.Cluster.Brokers)))
 	field("kraft.version", s.KRaftVersion)
 	for _, v := range s.Voters {
 		field("Voter", voterText(v))

@@ -19,7 +19,7 @@ type Cluster struct {
 
 // Broker returns the registration, or nil.
 func (c *Cluster) Broker(id kafka.BrokerID) *Broker {
-	b, _ := c.Brokers.Get(id)
+	b, _ := immut.Get(c.Brokers, id)
 	return b
 }
 

@@ -35,20 +35,20 @@ type Configs struct {
 
 // Of returns what is set on the resource itself; defaults of its kind are not in it.
 func (c *Configs) Of(r ConfigResource) ConfigValues {
-	v, _ := c.byResource.Get(r)
+	v, _ := immut.Get(c.byResource, r)
 	return v
 }
 
 // Value returns the value of a key that is set on the resource itself.
 func (c *Configs) Value(r ConfigResource, key string) (string, bool) {
-	return c.Of(r).Get(key)
+	return immut.Get(c.Of(r), key)
 }
 
 // All goes over the resources that have values, in order of type and name.
-func (c *Configs) All() iter.Seq2[ConfigResource, ConfigValues] { return c.byResource.All() }
+func (c *Configs) All() iter.Seq2[ConfigResource, ConfigValues] { return immut.All(c.byResource) }
 
 // Len is the number of resources that have values.
-func (c *Configs) Len() int { return c.byResource.Len() }
+func (c *Configs) Len() int { return immut.Len(c.byResource) }
 
 func compareResource(a, b ConfigResource) int {
 	return cmp.Or(cmp.Compare(a.Type, b.Type), cmp.Compare(a.Name, b.Name))

@@ -41,11 +41,11 @@ func Diff(old, next *Image) *Delta {
 func same[T comparable](a, b T) bool { return a == b }
 
 func sameValues[V comparable](a, b immut.Map[string, V]) bool {
-	if a.Len() != b.Len() {
+	if immut.Len(a) != immut.Len(b) {
 		return false
 	}
-	for k, v := range a.All() {
-		if other, ok := b.Get(k); !ok || other != v {
+	for k, v := range immut.All(a) {
+		if other, ok := immut.Get(b, k); !ok || other != v {
 			return false
 		}
 	}
@@ -69,13 +69,13 @@ func sameMessage[M interface {
 // order.
 func diffKeys[K, V any](a, b immut.Map[K, V], equal func(V, V) bool, compare func(K, K) int) []K {
 	var out []K
-	for k, v := range b.All() {
-		if old, ok := a.Get(k); !ok || !equal(old, v) {
+	for k, v := range immut.All(b) {
+		if old, ok := immut.Get(a, k); !ok || !equal(old, v) {
 			out = append(out, k)
 		}
 	}
-	for k := range a.Keys() {
-		if _, ok := b.Get(k); !ok {
+	for k := range immut.Keys(a) {
+		if _, ok := immut.Get(b, k); !ok {
 			out = append(out, k)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
@@ -67,7 +68,7 @@ func TestLogOfApacheKafkaGivesTheImageOfItsSnapshot(t *testing.T) {
 		}
 	}
 	fromLog := s.Shown()
-	if fromLog.Position.Offset != 344 || fromLog.Topics.Len() < 20 || fromLog.SCRAM.Len() == 0 || fromLog.ACLs.Len() == 0 {
+	if fromLog.Position.Offset != 344 || fromLog.Topics.Len() < 20 || immut.Len(fromLog.SCRAM) == 0 || immut.Len(fromLog.ACLs) == 0 {
 		t.Fatalf("the log was not read: offset %d, %d topics", fromLog.Position.Offset, fromLog.Topics.Len())
 	}
 	b := NewBuilder(Empty())

@@ -3,6 +3,7 @@ package image
 import (
 	"slices"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/protocol/kafka"
 )
@@ -15,11 +16,11 @@ func (c *Cluster) FailingWithQuorum(voters []kafka.BrokerID, leader kafka.Broker
 	own := c.Broker(leader)
 	ids := slices.Clone(essential)
 	for _, voter := range essential {
-		controller, registered := c.Controllers.Get(voter)
+		controller, registered := immut.Get(c.Controllers, voter)
 		if !registered || own == nil || shareHost(own.Endpoints, controller.EndPoints) {
 			continue
 		}
-		for id, b := range c.Brokers.All() {
+		for id, b := range immut.All(c.Brokers) {
 			if shareHost(b.Endpoints, controller.EndPoints) && !slices.Contains(ids, id) {
 				ids = append(ids, id)
 			}

@@ -13,9 +13,9 @@ func TestBrokerOnTheHostOfASoleControllerFailsWithTheQuorum(t *testing.T) {
 	on := func(host string) []metarec.BrokerEndpoint { return []metarec.BrokerEndpoint{{Name: "A", Host: host}} }
 	cluster := Empty().Cluster
 	owner := immut.NewOwner()
-	cluster.Controllers.Set(owner, 9, &metarec.RegisterControllerRecord{ControllerID: 9, EndPoints: on("a")})
+	immut.Set(&cluster.Controllers, owner, 9, &metarec.RegisterControllerRecord{ControllerID: 9, EndPoints: on("a")})
 	for id, host := range map[kafka.BrokerID]string{1: "a", 2: "b", 3: "c", 4: "a"} {
-		cluster.Brokers.Set(owner, id, &Broker{ID: id, Endpoints: on(host)})
+		immut.Set(&cluster.Brokers, owner, id, &Broker{ID: id, Endpoints: on(host)})
 	}
 	for name, c := range map[string]struct {
 		voters, want []kafka.BrokerID

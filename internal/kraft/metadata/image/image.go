@@ -77,7 +77,7 @@ func (f *Features) Level(name string) int16 {
 	if name == kafka.FeatureMetadataVersion {
 		return int16(f.MetadataVersion)
 	}
-	level, _ := f.Levels.Get(name)
+	level, _ := immut.Get(f.Levels, name)
 	return level
 }
 

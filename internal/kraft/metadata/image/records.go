@@ -3,6 +3,7 @@ package image
 import (
 	"fmt"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/protocol/kafka"
 )
@@ -73,19 +74,19 @@ func (w *recordWriter) features(m *Image) {
 		w.put(r)
 	}
 	put(kafka.FeatureMetadataVersion, int16(w.mv))
-	for name, level := range m.Features.Levels.All() {
+	for name, level := range immut.All(m.Features.Levels) {
 		put(name, level)
 	}
 }
 
 func (w *recordWriter) cluster(m *Image) {
-	for b := range m.Cluster.Brokers.Values() {
+	for b := range immut.Values(m.Cluster.Brokers) {
 		w.broker(b)
 	}
-	if m.Cluster.Controllers.Len() > 0 && w.mv < kafka.MetadataVersionControllerRecord {
+	if immut.Len(m.Cluster.Controllers) > 0 && w.mv < kafka.MetadataVersionControllerRecord {
 		w.lost("registrations of controllers")
 	}
-	for r := range m.Cluster.Controllers.Values() {
+	for r := range immut.Values(m.Cluster.Controllers) {
 		w.put(r)
 	}
 }
@@ -123,7 +124,7 @@ func (w *recordWriter) topics(m *Image) {
 
 func (w *recordWriter) configs(m *Image) {
 	for resource, values := range m.Configs.All() {
-		for key, value := range values.All() {
+		for key, value := range immut.All(values) {
 			r := metarec.NewConfigRecord()
 			r.ResourceType, r.ResourceName, r.Name, r.Value = int8(resource.Type), resource.Name, key, &value
 			w.put(r)
@@ -133,8 +134,8 @@ func (w *recordWriter) configs(m *Image) {
 
 // access writes quotas, producer ids, ACLs, credentials and tokens.
 func (w *recordWriter) access(m *Image) {
-	for q := range m.Quotas.Values() {
-		for key, value := range q.Values.All() {
+	for q := range immut.Values(m.Quotas) {
+		for key, value := range immut.All(q.Values) {
 			r := metarec.NewClientQuotaRecord()
 			r.Entity, r.Key, r.Value = q.Entity, key, value
 			w.put(r)
@@ -145,19 +146,19 @@ func (w *recordWriter) access(m *Image) {
 		r.BrokerID, r.NextProducerID = kafka.NoBroker, m.NextProducerID
 		w.put(r)
 	}
-	for r := range m.ACLs.Values() {
+	for r := range immut.Values(m.ACLs) {
 		w.put(r)
 	}
-	if m.SCRAM.Len() > 0 && w.mv < kafka.MetadataVersionSCRAM {
+	if immut.Len(m.SCRAM) > 0 && w.mv < kafka.MetadataVersionSCRAM {
 		w.lost("SCRAM credentials")
 	}
-	for r := range m.SCRAM.Values() {
+	for r := range immut.Values(m.SCRAM) {
 		w.put(r)
 	}
-	if m.Tokens.Len() > 0 && w.mv < kafka.MetadataVersionTokens {
+	if immut.Len(m.Tokens) > 0 && w.mv < kafka.MetadataVersionTokens {
 		w.lost("delegation tokens")
 	}
-	for r := range m.Tokens.Values() {
+	for r := range immut.Values(m.Tokens) {
 		w.put(r)
 	}
 }

@@ -3,6 +3,7 @@ package image
 import (
 	"fmt"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/protocol/kafka"
 )
@@ -12,7 +13,7 @@ func (b *Builder) replayCluster(m metarec.Message) error {
 	case *metarec.RegisterBrokerRecord:
 		b.setBroker(brokerFrom(r))
 	case *metarec.UnregisterBrokerRecord:
-		b.img.Cluster.Brokers.Delete(b.owner, r.BrokerID)
+		immut.Delete(&b.img.Cluster.Brokers, b.owner, r.BrokerID)
 		b.changes.brokers.add(r.BrokerID)
 	case *metarec.FenceBrokerRecord:
 		return b.setFenced(r.ID, r.Epoch, true)
@@ -21,17 +22,17 @@ func (b *Builder) replayCluster(m metarec.Message) error {
 	case *metarec.BrokerRegistrationChangeRecord:
 		return b.changeBroker(r)
 	case *metarec.RegisterControllerRecord:
-		b.img.Cluster.Controllers.Set(b.owner, r.ControllerID, controllerFrom(r))
+		immut.Set(&b.img.Cluster.Controllers, b.owner, r.ControllerID, controllerFrom(r))
 		b.changes.controllers.add(r.ControllerID)
 	case *metarec.UnregisterControllerRecord:
-		b.img.Cluster.Controllers.Delete(b.owner, r.ControllerID)
+		immut.Delete(&b.img.Cluster.Controllers, b.owner, r.ControllerID)
 		b.changes.controllers.add(r.ControllerID)
 	}
 	return nil
 }
 
 func (b *Builder) setBroker(br *Broker) {
-	b.img.Cluster.Brokers.Set(b.owner, br.ID, br)
+	immut.Set(&b.img.Cluster.Brokers, b.owner, br.ID, br)
 	b.changes.brokers.add(br.ID)
 }
 

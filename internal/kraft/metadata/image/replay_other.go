@@ -21,9 +21,9 @@ func (b *Builder) replayFeature(r *metarec.FeatureLevelRecord) error {
 	case r.Name == kafka.FeatureKRaftVersion:
 		return nil // its level is told by control records
 	case r.FeatureLevel == 0:
-		b.img.Features.Levels.Delete(b.owner, r.Name)
+		immut.Delete(&b.img.Features.Levels, b.owner, r.Name)
 	default:
-		b.img.Features.Levels.Set(b.owner, r.Name, r.FeatureLevel)
+		immut.Set(&b.img.Features.Levels, b.owner, r.Name, r.FeatureLevel)
 	}
 	b.changes.features.add(r.Name)
 	return nil
@@ -31,19 +31,19 @@ func (b *Builder) replayFeature(r *metarec.FeatureLevelRecord) error {
 
 func (b *Builder) replayConfig(r *metarec.ConfigRecord) {
 	resource := ConfigResource{Type: ResourceType(r.ResourceType), Name: r.ResourceName}
-	values, ok := b.img.Configs.byResource.Get(resource)
+	values, ok := immut.Get(b.img.Configs.byResource, resource)
 	if !ok {
 		values = immut.New[string, string](cmp.Compare[string])
 	}
 	if r.Value != nil {
-		values.Set(b.owner, r.Name, *r.Value)
+		immut.Set(&values, b.owner, r.Name, *r.Value)
 	} else {
-		values.Delete(b.owner, r.Name)
+		immut.Delete(&values, b.owner, r.Name)
 	}
-	if values.Len() > 0 {
-		b.img.Configs.byResource.Set(b.owner, resource, values)
+	if immut.Len(values) > 0 {
+		immut.Set(&b.img.Configs.byResource, b.owner, resource, values)
 	} else {
-		b.img.Configs.byResource.Delete(b.owner, resource)
+		immut.Delete(&b.img.Configs.byResource, b.owner, resource)
 	}
 	b.changes.configs.add(resource)
 }
@@ -51,18 +51,18 @@ func (b *Builder) replayConfig(r *metarec.ConfigRecord) {
 func (b *Builder) replayQuota(r *metarec.ClientQuotaRecord) {
 	key := QuotaKeyOf(r.Entity)
 	next := &Quota{Entity: sortedEntity(r.Entity), Values: immut.New[string, float64](cmp.Compare[string])}
-	if old, ok := b.img.Quotas.Get(key); ok {
+	if old, ok := immut.Get(b.img.Quotas, key); ok {
 		next.Values = old.Values
 	}
 	if r.Remove {
-		next.Values.Delete(b.owner, r.Key)
+		immut.Delete(&next.Values, b.owner, r.Key)
 	} else {
-		next.Values.Set(b.owner, r.Key, r.Value)
+		immut.Set(&next.Values, b.owner, r.Key, r.Value)
 	}
-	if next.Values.Len() > 0 {
-		b.img.Quotas.Set(b.owner, key, next)
+	if immut.Len(next.Values) > 0 {
+		immut.Set(&b.img.Quotas, b.owner, key, next)
 	} else {
-		b.img.Quotas.Delete(b.owner, key)
+		immut.Delete(&b.img.Quotas, b.owner, key)
 	}
 	b.changes.quotas.add(key)
 }
@@ -71,26 +71,26 @@ func (b *Builder) replayQuota(r *metarec.ClientQuotaRecord) {
 func (b *Builder) replayAccess(m metarec.Message) error {
 	switch r := m.(type) {
 	case *metarec.AccessControlEntryRecord:
-		b.img.ACLs.Set(b.owner, r.ID, r)
+		immut.Set(&b.img.ACLs, b.owner, r.ID, r)
 		b.changes.acls.add(r.ID)
 	case *metarec.RemoveAccessControlEntryRecord:
-		if !b.img.ACLs.Delete(b.owner, r.ID) {
+		if !immut.Delete(&b.img.ACLs, b.owner, r.ID) {
 			return fmt.Errorf("there is no ACL with id %s to remove", r.ID)
 		}
 		b.changes.acls.add(r.ID)
 	case *metarec.UserScramCredentialRecord:
 		key := SCRAMKey{r.Mechanism, r.Name}
-		b.img.SCRAM.Set(b.owner, key, r)
+		immut.Set(&b.img.SCRAM, b.owner, key, r)
 		b.changes.scram.add(key)
 	case *metarec.RemoveUserScramCredentialRecord:
 		key := SCRAMKey{r.Mechanism, r.Name}
-		b.img.SCRAM.Delete(b.owner, key)
+		immut.Delete(&b.img.SCRAM, b.owner, key)
 		b.changes.scram.add(key)
 	case *metarec.DelegationTokenRecord:
-		b.img.Tokens.Set(b.owner, r.TokenID, r)
+		immut.Set(&b.img.Tokens, b.owner, r.TokenID, r)
 		b.changes.tokens.add(r.TokenID)
 	case *metarec.RemoveDelegationTokenRecord:
-		b.img.Tokens.Delete(b.owner, r.TokenID)
+		immut.Delete(&b.img.Tokens, b.owner, r.TokenID)
 		b.changes.tokens.add(r.TokenID)
 	default:
 		return fmt.Errorf("a record %s cannot stand here", m.Type())

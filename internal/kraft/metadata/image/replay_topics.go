@@ -3,6 +3,7 @@ package image
 import (
 	"fmt"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/protocol/kafka"
 )
@@ -36,8 +37,8 @@ func (b *Builder) createTopic(r *metarec.TopicRecord) error {
 }
 
 func (b *Builder) putTopic(t *Topic) {
-	b.img.Topics.byName.Set(b.owner, t.Name, t)
-	b.img.Topics.byID.Set(b.owner, t.ID, t)
+	immut.Set(&b.img.Topics.byName, b.owner, t.Name, t)
+	immut.Set(&b.img.Topics.byID, b.owner, t.ID, t)
 }
 
 // editTopic returns the topic as one that the builder owns.
@@ -99,12 +100,12 @@ func (b *Builder) removeTopic(r *metarec.RemoveTopicRecord) error {
 	if t == nil {
 		return fmt.Errorf("there is no topic with id %s to remove", r.TopicID)
 	}
-	b.img.Topics.byID.Delete(b.owner, t.ID)
-	b.img.Topics.byName.Delete(b.owner, t.Name)
+	immut.Delete(&b.img.Topics.byID, b.owner, t.ID)
+	immut.Delete(&b.img.Topics.byName, b.owner, t.Name)
 	b.img.Topics.partitions -= t.count
 	b.changes.touch(t.ID)
 	resource := ConfigResource{Type: TopicResource, Name: t.Name}
-	if b.img.Configs.byResource.Delete(b.owner, resource) {
+	if immut.Delete(&b.img.Configs.byResource, b.owner, resource) {
 		b.changes.configs.add(resource)
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/base/script"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/protocol/kafka"
@@ -62,7 +63,7 @@ func printDelta(out *strings.Builder, d *Delta) {
 		fmt.Fprintf(out, "broker %d: %s\n", id, brokerText(d.New.Cluster.Broker(id)))
 	}
 	for _, id := range d.Controllers {
-		_, ok := d.New.Cluster.Controllers.Get(id)
+		_, ok := immut.Get(d.New.Cluster.Controllers, id)
 		fmt.Fprintf(out, "controller %d: %v\n", id, ok)
 	}
 	for i := range d.Topics {
@@ -80,7 +81,7 @@ func printDelta(out *strings.Builder, d *Delta) {
 	}
 	for _, r := range d.Configs {
 		fmt.Fprintf(out, "config %d/%s:", r.Type, r.Name)
-		for k, v := range d.New.Configs.Of(r).All() {
+		for k, v := range immut.All(d.New.Configs.Of(r)) {
 			fmt.Fprintf(out, " %s=%s", k, v)
 		}
 		out.WriteString("\n")
@@ -91,23 +92,23 @@ func printDelta(out *strings.Builder, d *Delta) {
 func printAccess(out *strings.Builder, d *Delta) {
 	for _, k := range d.Quotas {
 		fmt.Fprintf(out, "quota %s", k)
-		if q, ok := d.New.Quotas.Get(k); ok {
-			for key, v := range q.Values.All() {
+		if q, ok := immut.Get(d.New.Quotas, k); ok {
+			for key, v := range immut.All(q.Values) {
 				fmt.Fprintf(out, " %s=%v", key, v)
 			}
 		}
 		out.WriteString("\n")
 	}
 	for _, id := range d.ACLs {
-		_, ok := d.New.ACLs.Get(id)
+		_, ok := immut.Get(d.New.ACLs, id)
 		fmt.Fprintf(out, "acl %d: %v\n", id[15], ok)
 	}
 	for _, k := range d.SCRAM {
-		_, ok := d.New.SCRAM.Get(k)
+		_, ok := immut.Get(d.New.SCRAM, k)
 		fmt.Fprintf(out, "scram %d/%s: %v\n", k.Mechanism, k.User, ok)
 	}
 	for _, id := range d.Tokens {
-		_, ok := d.New.Tokens.Get(id)
+		_, ok := immut.Get(d.New.Tokens, id)
 		fmt.Fprintf(out, "token %s: %v\n", id, ok)
 	}
 	if d.ProducerIDs {

@@ -1,6 +1,10 @@
 package image
 
-import "strings"
+import (
+	"strings"
+
+	"barnabas/internal/base/immut"
+)
 
 // RemoteStorageKey is the topic key that enables tiered storage.
 const RemoteStorageKey = "remote.storage.enable"
@@ -17,7 +21,7 @@ func (c *Configs) IsTiered(topic string) bool {
 // FirstTiered returns the name of the first tiered topic, or "". It reads every resource.
 func (c *Configs) FirstTiered() string {
 	for r, values := range c.All() {
-		if value, _ := values.Get(RemoteStorageKey); r.Type == TopicResource && EnablesTiering(value) {
+		if value, _ := immut.Get(values, RemoteStorageKey); r.Type == TopicResource && EnablesTiering(value) {
 			return r.Name
 		}
 	}

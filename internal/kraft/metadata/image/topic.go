@@ -16,20 +16,20 @@ type Topics struct {
 }
 
 // Len is the number of topics.
-func (t *Topics) Len() int { return t.byID.Len() }
+func (t *Topics) Len() int { return immut.Len(t.byID) }
 
 // Partitions is the number of partitions of all topics.
 func (t *Topics) Partitions() int { return t.partitions }
 
 // ByName returns the topic with that name, or nil.
 func (t *Topics) ByName(name string) *Topic {
-	topic, _ := t.byName.Get(name)
+	topic, _ := immut.Get(t.byName, name)
 	return topic
 }
 
 // ByID returns the topic with that id, or nil.
 func (t *Topics) ByID(id kafka.UUID) *Topic {
-	topic, _ := t.byID.Get(id)
+	topic, _ := immut.Get(t.byID, id)
 	return topic
 }
 
@@ -42,12 +42,12 @@ func (t *Topics) Partition(id kafka.UUID, partition int32) *Partition {
 }
 
 // All goes over the topics in order of name.
-func (t *Topics) All() iter.Seq[*Topic] { return t.byName.Values() }
+func (t *Topics) All() iter.Seq[*Topic] { return immut.Values(t.byName) }
 
 // From goes over the topics from that name on, in order.
 func (t *Topics) From(name string) iter.Seq[*Topic] {
 	return func(yield func(*Topic) bool) {
-		for _, topic := range t.byName.From(name) {
+		for _, topic := range immut.From(t.byName, name) {
 			if !yield(topic) {
 				return
 			}

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/protocol/kafka"
@@ -194,7 +195,7 @@ func (l *Loader) LoadSnapshot(end kafka.Offset, epoch kafka.LeaderEpoch, r Snaps
 	}
 	img, _ := b.Build(image.Position{Offset: end - 1, Epoch: epoch, Timestamp: r.LastContainedLogTimestamp(), Aligned: true})
 	l.opts.Logger.Info("metadata snapshot loaded", "end_offset", int64(end), "epoch", int32(epoch),
-		"topics", img.Topics.Len(), "partitions", img.Topics.Partitions(), "brokers", img.Cluster.Brokers.Len())
+		"topics", img.Topics.Len(), "partitions", img.Topics.Partitions(), "brokers", immut.Len(img.Cluster.Brokers))
 	l.stream = image.NewStream(img)
 	l.resetCounters()
 	old := l.loaded.Load()
