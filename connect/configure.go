@@ -19,6 +19,8 @@ type ConfigError struct {
 func (e *ConfigError) Error() string { return e.Message }
 
 // Invalid returns a ConfigError for a key.
+//
+//go:noinline
 func Invalid(key, format string, args ...any) error {
 	return &ConfigError{Key: key, Message: "Invalid configuration " + key + ": " + fmt.Sprintf(format, args...)}
 }

@@ -49,6 +49,7 @@ type Key struct {
 	checks     []func(text string) error
 }
 
+//go:noinline
 func (k *Keys) add(name, kind, fallback, doc string, set func(name, text string) error) *Key {
 	key := &Key{set: set, definition: Definition{Name: name, Type: kind, Default: &fallback, Importance: "MEDIUM", Doc: doc, Group: k.group}}
 	k.keys = append(k.keys, key)
@@ -59,6 +60,8 @@ func (k *Keys) add(name, kind, fallback, doc string, set func(name, text string)
 func (k *Keys) Group(name string) { k.group = name }
 
 // String defines a text. An empty fallback is shown as no default.
+//
+//go:noinline
 func (k *Keys) String(v *string, name, fallback, doc string) *Key {
 	*v = fallback
 	key := k.add(name, "STRING", fallback, doc, func(_, text string) error { *v = text; return nil })
@@ -74,6 +77,8 @@ func (k *Keys) Password(v *string, name, doc string) *Key {
 }
 
 // Bool defines a key that is true or false, in any case.
+//
+//go:noinline
 func (k *Keys) Bool(v *bool, name string, fallback bool, doc string) *Key {
 	*v = fallback
 	return k.add(name, "BOOLEAN", strconv.FormatBool(fallback), doc, func(_, text string) (err error) {
@@ -82,6 +87,7 @@ func (k *Keys) Bool(v *bool, name string, fallback bool, doc string) *Key {
 	})
 }
 
+//go:noinline
 func (k *Keys) number(name, kind string, fallback int64, doc string, set func(int64)) *Key {
 	return k.add(name, kind, strconv.FormatInt(fallback, 10), doc, func(_, text string) error {
 		n, err := parse.Integer(text, kind)
@@ -135,6 +141,8 @@ func (k *Keys) List(v *[]string, name, fallback, doc string) *Key {
 
 // Prefixed collects, without the prefix, the properties that begin with it and that no other
 // key matches. The prefix ends in ".", or in "*", which is not part of it.
+//
+//go:noinline
 func (k *Keys) Prefixed(v *map[string]string, prefix, doc string) *Key {
 	*v = map[string]string{}
 	return k.add(prefix, "STRING", "", doc, func(name, text string) error {
@@ -145,6 +153,8 @@ func (k *Keys) Prefixed(v *map[string]string, prefix, doc string) *Key {
 
 // NoEffect declares keys of a Java plugin that tune something this one does not have. Setting
 // one logs a warning with the reason. A name may be a prefix as for Prefixed.
+//
+//go:noinline
 func (k *Keys) NoEffect(reason string, names ...string) {
 	for _, name := range names {
 		k.add(name, "STRING", "", reason, nil).NoDefault().definition.NoEffect = true
@@ -153,6 +163,8 @@ func (k *Keys) NoEffect(reason string, names ...string) {
 
 // Refuse declares a key that would change results or security and is not supported. Any value
 // but an empty one or one of harmless, in any case, is an error. The name may be a prefix.
+//
+//go:noinline
 func (k *Keys) Refuse(name, reason string, harmless ...string) {
 	key := k.add(name, "STRING", "", reason, func(_, text string) error {
 		if text == "" || slices.ContainsFunc(harmless, func(h string) bool { return strings.EqualFold(h, text) }) {
@@ -167,6 +179,8 @@ func (k *Keys) Refuse(name, reason string, harmless ...string) {
 // Validate adds a check that runs when all keys have been parsed without error. It may compare
 // keys and prepare the instance, but does no I/O. A ConfigError, also within errors.Join,
 // attributes the mistake to a key.
+//
+//go:noinline
 func (k *Keys) Validate(check func() error) { k.checks = append(k.checks, check) }
 
 // Lookup returns a property as it was written, untrimmed. It tells a default from a value that
@@ -218,6 +232,7 @@ func (k *Key) Min(least int64) *Key { return k.between(least, math.MaxInt64) }
 // Max sets the greatest value of a whole number.
 func (k *Key) Max(most int64) *Key { return k.between(math.MinInt64, most) }
 
+//go:noinline
 func (k *Key) between(least, most int64) *Key {
 	return k.Check(func(text string) error {
 		if n, err := strconv.ParseInt(text, 10, 64); err == nil {
@@ -229,6 +244,8 @@ func (k *Key) between(least, most int64) *Key {
 
 // OneOf lists the valid values of a text, or of the items of a list. They match in any case,
 // and the variable gets the spelling given here.
+//
+//go:noinline
 func (k *Key) OneOf(choices ...string) *Key {
 	k.definition.Choices = choices
 	set := k.set

@@ -56,6 +56,8 @@ func (j *JSON) Element() { j.separate() }
 func (j *JSON) EndArray() { j.buf = append(j.buf, ']') }
 
 // Field writes the name of a field.
+//
+//go:noinline
 func (j *JSON) Field(name string) {
 	j.separate()
 	j.buf = append(j.buf, '"')

@@ -12,11 +12,15 @@ const (
 )
 
 // record returns a record type. A name without a dot is in the namespace of the enclosing record.
+//
+//go:noinline
 func record(name string, fields ...object) object {
 	return object{"type": "record", "name": name, "fields": fields}
 }
 
 // field returns a field. Its type is an object or the name of a primitive.
+//
+//go:noinline
 func field(name string, of any) object { return object{"name": name, "type": of} }
 
 // with sets a property of a type.
@@ -30,6 +34,8 @@ func (o object) annotated(name string, value any) object {
 }
 
 // rows restricts a type to count values, so that the fields of a row stay together.
+//
+//go:noinline
 func (o object) rows(count int, row func(i int) any) object {
 	values := make([]any, count)
 	for i := range values {
@@ -38,9 +44,12 @@ func (o object) rows(count int, row func(i int) any) object {
 	return o.annotated("options", values)
 }
 
+//go:noinline
 func typed(name string) object { return object{"type": name} }
 
 // between returns a number that is at least low and below high.
+//
+//go:noinline
 func between(name string, low, high any) object {
 	return typed(name).annotated("range", object{"min": low, "max": high})
 }
