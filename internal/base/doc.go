@@ -10,6 +10,7 @@
 //	retry                           pauses and log limits for loops that repeat a step
 //	progress                        when a wait for a node or a disk has lasted too long
 //	chans, ptr                      channels that stop or wake a goroutine; nullable values
+//	sorting                         sorts for cold code, which compile quickly
 //	immut, timeline                 immutable maps, and maps that roll back
 //	bufpool, budget, bounded        reused and limited memory; the map behind caches
 //	loglevel                        log levels that change at run time
