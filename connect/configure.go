@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"barnabas/internal/base/sorting"
 )
 
 // ConfigError is a mistake in a configuration.
@@ -72,8 +74,8 @@ func Configure(instance Configurable, properties map[string]string) Configuratio
 		}
 	}
 	// The longest prefix wins.
-	slices.SortStableFunc(prefixes, func(a, b *Key) int { return len(b.definition.Name) - len(a.definition.Name) })
-	for _, name := range slices.Sorted(maps.Keys(rest)) {
+	sorting.SortStableFunc(prefixes, func(a, b *Key) int { return len(b.definition.Name) - len(a.definition.Name) })
+	for _, name := range sorting.Keys(rest) {
 		at := slices.IndexFunc(prefixes, func(key *Key) bool { return key.definition.Matches(name) })
 		if at < 0 {
 			c.Unknown = append(c.Unknown, name)

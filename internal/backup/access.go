@@ -14,6 +14,7 @@ import (
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -37,7 +38,7 @@ func (a *admin) readACLs(ctx context.Context, s *settings) {
 	for _, acl := range acls {
 		s.access.ACLs = append(s.access.ACLs, state.ACL(acl))
 	}
-	slices.SortFunc(s.access.ACLs, func(a, b state.ACL) int {
+	sorting.SortFunc(s.access.ACLs, func(a, b state.ACL) int {
 		return cmp.Or(cmp.Compare(a.ResourceType, b.ResourceType), cmp.Compare(a.ResourceName, b.ResourceName), cmp.Compare(a.PatternType, b.PatternType),
 			cmp.Compare(a.Principal, b.Principal), cmp.Compare(a.Host, b.Host), cmp.Compare(a.Operation, b.Operation), cmp.Compare(a.Permission, b.Permission))
 	})
@@ -51,13 +52,13 @@ func (a *admin) readQuotas(ctx context.Context, s *settings) {
 	byEntity := map[string]state.Quota{}
 	for _, q := range quotas {
 		entity := ""
-		for _, kind := range slices.Sorted(maps.Keys(q.Entity)) {
+		for _, kind := range sorting.Keys(q.Entity) {
 			entity += fmt.Sprintf("%s %t %q", kind, q.Entity[kind] != nil, ptr.Value(q.Entity[kind]))
 		}
 		byEntity[entity] = state.Quota{Entity: q.Entity, Values: q.Values}
 	}
 	s.access.Quotas = nil
-	for _, entity := range slices.Sorted(maps.Keys(byEntity)) {
+	for _, entity := range sorting.Keys(byEntity) {
 		s.access.Quotas = append(s.access.Quotas, byEntity[entity])
 	}
 }
@@ -71,7 +72,7 @@ func (a *admin) readUsers(ctx context.Context, s *settings) {
 	for _, user := range users {
 		s.access.Users = append(s.access.Users, user.Name)
 	}
-	slices.Sort(s.access.Users)
+	sorting.Sort(s.access.Users)
 }
 
 // findHiddenTopics records a lack if there may be topics that the backup has no permission to describe. A listing

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"barnabas/client"
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/adminconn"
 )
 
@@ -110,5 +110,5 @@ func (a *admin) readDefaults(ctx context.Context, s *settings) {
 			s.defaults[e.Name] = e.Value
 		}
 	}
-	slices.Sort(s.withheld)
+	sorting.Sort(s.withheld)
 }

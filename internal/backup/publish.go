@@ -10,6 +10,7 @@ import (
 
 	"barnabas/internal/backup/cut"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -152,7 +153,7 @@ func (r *round) collectDiagnostics() {
 	if r.cluster.MayRepeat {
 		r.warn("Exactly-once applications may repeat records after a restore, because the backup cannot read %s. It needs DESCRIBE and READ on that topic.", kafka.ConsumerOffsetsTopic)
 	}
-	for _, text := range slices.Sorted(maps.Keys(r.Expected)) {
+	for _, text := range sorting.Keys(r.Expected) {
 		if !slices.ContainsFunc(r.topics, func(t *topic) bool { return r.Expected[text].MatchString(t.Name) }) {
 			r.warn("The backup has no topic that matches %q in its list of topics. Check the spelling, and DESCRIBE on the topic.", text)
 		}

@@ -2,12 +2,12 @@ package backup
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"time"
 
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/retry"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -122,7 +122,7 @@ func (r *round) findVersion1(ctx context.Context) error {
 		}
 	}
 	if len(producers) > 0 && len(r.committing) > 0 {
-		r.visible = r.logs.Visible(ctx, slices.Sorted(maps.Keys(producers)), readingsTimeout)
+		r.visible = r.logs.Visible(ctx, sorting.Keys(producers), readingsTimeout)
 	}
 	return nil
 }

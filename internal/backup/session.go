@@ -14,6 +14,7 @@ import (
 	"barnabas/internal/backup/source"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/backup/upkeep"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/protocol/kafka"
 )
@@ -131,7 +132,7 @@ func (s *session) resume() {
 		s.classify(t)
 		s.topics = append(s.topics, t)
 	}
-	slices.SortFunc(s.topics, func(a, b *topic) int { return cmp.Compare(a.Name, b.Name) })
+	sorting.SortFunc(s.topics, func(a, b *topic) int { return cmp.Compare(a.Name, b.Name) })
 }
 
 // invalidateCaches makes the next round list the topics, read the settings, try __consumer_offsets and check all

@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/source"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -183,7 +184,7 @@ func (r *round) list(ctx context.Context) error {
 			added = append(added, name)
 		}
 	}
-	slices.Sort(added)
+	sorting.Sort(added)
 	r.addNewTopics(ctx, added)
 	r.checkFollowing()
 	return nil

@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"barnabas/docs"
+	"barnabas/internal/base/sorting"
 )
 
 // manualEntry is a page or a section of the manual.
@@ -81,7 +82,7 @@ func searchManual(query string) ([]manualEntry, error) {
 	})
 	for _, found := range [][]manualEntry{byName, byPhrase, byHeading, byText} {
 		if len(found) > 0 {
-			slices.SortStableFunc(found, func(a, b manualEntry) int { return a.rank() - b.rank() })
+			sorting.SortStableFunc(found, func(a, b manualEntry) int { return a.rank() - b.rank() })
 			return slices.Compact(found), err
 		}
 	}

@@ -2,11 +2,11 @@ package config
 
 import (
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -29,7 +29,7 @@ func (b *Broker) ClientMetricsSources(overrides map[string]string) []Entry {
 // client-metrics resource to have. Codes and texts are Apache's (class
 // ClientMetricsConfigs).
 func ValidateClientMetrics(wanted map[string]string) (kafka.ErrorCode, error) {
-	for _, name := range slices.Sorted(maps.Keys(wanted)) {
+	for _, name := range sorting.Keys(wanted) {
 		if clientMetricsSet().Lookup(name) == nil {
 			return kafka.ErrInvalidRequest, fmt.Errorf("Unknown client metrics configuration: %s", name)
 		}

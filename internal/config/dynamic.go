@@ -9,6 +9,7 @@ import (
 	"sort"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/config/source"
 )
 
@@ -46,7 +47,7 @@ func (b *Broker) DynamicValues(set map[string]string) map[string]string {
 // Apache's texts (class DynamicBrokerConfig), and the first rule that is broken
 // counts. Keys that nobody knows pass, since they may be a plugin's.
 func (b *Broker) ValidateDynamic(level Level, wanted map[string]string) error {
-	names := slices.Sorted(maps.Keys(wanted))
+	names := sorting.Keys(wanted)
 	refuse := func(why string, which func(name string, k *Key) bool) error {
 		var found []string
 		for _, name := range names {
@@ -86,7 +87,7 @@ func (b *Broker) ValidateDynamic(level Level, wanted map[string]string) error {
 // parseDynamic checks each value by itself, in the order of the registry.
 func parseDynamic(wanted map[string]string) error {
 	texts := map[string][]string{} // by the key that the prefix stands before
-	for _, name := range slices.Sorted(maps.Keys(wanted)) {
+	for _, name := range sorting.Keys(wanted) {
 		k, _ := known(name)
 		if k != nil && !undeclared(k.Name) {
 			texts[k.Name] = append(texts[k.Name], wanted[name])
@@ -107,7 +108,7 @@ func parseDynamic(wanted map[string]string) error {
 
 // refuseUnsupported refuses the keys that also stop a node at its start.
 func refuseUnsupported(wanted map[string]string) error {
-	for _, name := range slices.Sorted(maps.Keys(wanted)) {
+	for _, name := range sorting.Keys(wanted) {
 		k, _ := known(name)
 		if k != nil && !undeclared(k.Name) && k.Status.Refused() && !k.isDefault(wanted[name]) {
 			return fmt.Errorf("%s is not supported by this release: %s", name, k.Status.Reason())

@@ -1,9 +1,6 @@
 package config
 
-import (
-	"maps"
-	"slices"
-)
+import "barnabas/internal/base/sorting"
 
 // withoutEffect says why a value of the key has no effect in this release, or "".
 func (k *Key) withoutEffect() string {
@@ -32,7 +29,7 @@ func (t Told) New(warnings []Warning) (out []Warning) {
 // release.
 func TopicWithoutEffect(overrides map[string]string) []Warning {
 	var out []Warning
-	for _, name := range slices.Sorted(maps.Keys(overrides)) {
+	for _, name := range sorting.Keys(overrides) {
 		if needsRemoteStorage(name) && !isTrue(overrides["remote.storage.enable"]) {
 			out = append(out, Warning{Key: name, Text: "has no effect: remote.storage.enable is false"})
 		}
@@ -50,7 +47,7 @@ func TopicWithoutEffect(overrides map[string]string) []Warning {
 func (d Dynamic) WithoutEffect() []Warning {
 	var out []Warning
 	for _, layer := range []map[string]string{d.Broker, d.Default} {
-		for _, name := range slices.Sorted(maps.Keys(layer)) {
+		for _, name := range sorting.Keys(layer) {
 			k, nested := known(name)
 			switch {
 			case hasDefaultPluginPrefix(name):

@@ -2,11 +2,11 @@ package config
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/config/source"
 )
 
@@ -50,7 +50,7 @@ func (b *Broker) ConsumerGroup(overrides map[string]string) ConsumerGroup {
 // ValidateGroup checks the whole set of values that a client wants a group to
 // have. Errors have Apache's texts (class GroupConfig), and the first counts.
 func (b *Broker) ValidateGroup(wanted map[string]string) error {
-	for _, name := range slices.Sorted(maps.Keys(wanted)) {
+	for _, name := range sorting.Keys(wanted) {
 		if groupSet().Lookup(name) == nil {
 			return fmt.Errorf("Unknown group config name: %s", name)
 		}

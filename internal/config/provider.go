@@ -3,9 +3,9 @@ package config
 import (
 	"fmt"
 	"maps"
-	"slices"
 
 	"barnabas/internal/base/provider"
+	"barnabas/internal/base/sorting"
 )
 
 // resolvePasswords returns dynamic values with the references in their passwords replaced. A
@@ -18,7 +18,7 @@ func (l *layers) resolvePasswords(set map[string]string, problems []error) (map[
 		return set, append(problems, err)
 	}
 	out := maps.Clone(set)
-	for _, name := range slices.Sorted(maps.Keys(set)) {
+	for _, name := range sorting.Keys(set) {
 		if k, _ := known(name); k == nil || !k.Sensitive() {
 			continue
 		}

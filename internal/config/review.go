@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"barnabas/internal/base/properties"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/config/source"
 )
 
@@ -114,7 +115,7 @@ func (k *Key) Equal(a, b string) bool {
 			return strings.TrimSpace(text)
 		}
 		if list, ok := v.([]string); ok {
-			slices.Sort(list)
+			sorting.Sort(list)
 		}
 		return javaString(v)
 	}

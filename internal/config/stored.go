@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"barnabas/internal/base/properties"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/config/images"
 	"barnabas/internal/config/source"
 )
@@ -90,8 +91,8 @@ func differences(s, other settings, keys []string) []string {
 		a := s.List(key)
 		b := other.List(key)
 		if key == "process.roles" {
-			slices.Sort(a)
-			slices.Sort(b)
+			sorting.Sort(a)
+			sorting.Sort(b)
 		}
 		return slices.Equal(a, b)
 	})

@@ -3,10 +3,10 @@ package config
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -81,7 +81,7 @@ func (b *Broker) linked(k *Key) any {
 // have; existing is what the topic has now, nil for a new one. A nil value is
 // null. The errors have Apache's texts (class LogConfig), and the first counts.
 func (b *Broker) ValidateTopic(wanted map[string]*string, existing map[string]string) error {
-	names := slices.Sorted(maps.Keys(wanted))
+	names := sorting.Keys(wanted)
 	overrides := make(map[string]string, len(wanted))
 	var nulls []string
 	for _, name := range names {

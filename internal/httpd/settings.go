@@ -14,6 +14,7 @@ import (
 
 	"barnabas/internal/base/provider"
 	"barnabas/internal/base/settings"
+	"barnabas/internal/base/sorting"
 )
 
 // Settings hands out a service's properties, each once, and collects the mistakes. Finish warns
@@ -31,7 +32,7 @@ func NewSettings(properties map[string]string) *Settings {
 	providers, err := provider.Configure(func(name string) string { return properties[name] }, os.Environ())
 	s.Fail(err)
 	maps.DeleteFunc(s.rest, func(name, _ string) bool { return strings.HasPrefix(name, "config.providers") })
-	for _, name := range slices.Sorted(maps.Keys(s.rest)) {
+	for _, name := range sorting.Keys(s.rest) {
 		s.rest[name], err = providers.Expand(s.rest[name])
 		if err != nil {
 			s.Fail(fmt.Errorf("%s: %w", name, err))
@@ -124,7 +125,7 @@ func (s *Settings) Section(prefix string, read func(*Settings)) {
 	for _, err := range section.errs {
 		s.Fail(fmt.Errorf("%s*: %w", prefix, err))
 	}
-	for _, name := range slices.Sorted(maps.Keys(section.rest)) {
+	for _, name := range sorting.Keys(section.rest) {
 		s.Fail(fmt.Errorf("%q is unknown or has no effect", prefix+name))
 	}
 }
@@ -139,7 +140,7 @@ func (s *Settings) Refuse(name, why string, harmless ...string) {
 
 // Finish warns about the properties that were not read, and returns the mistakes.
 func (s *Settings) Finish(log *slog.Logger) error {
-	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(s.rest)), s.mayBeSecret)
+	keys := slices.DeleteFunc(sorting.Keys(s.rest), s.mayBeSecret)
 	if len(keys) > 0 {
 		log.Warn("these settings are unknown or have no effect", "keys", strings.Join(keys, ","))
 	}

@@ -2,9 +2,8 @@ package node
 
 import (
 	"cmp"
-	"maps"
-	"slices"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/broker/tiering"
 	"barnabas/internal/node/metrics"
 	"barnabas/internal/node/watch"
@@ -72,7 +71,7 @@ func idleShare(busy, threads int) float64 { return max(0, 1-float64(busy)/float6
 // collectTieredTopicMetrics keeps the topics that lag most, then those with the oldest records that are
 // not uploaded, and then the largest.
 func collectTieredTopicMetrics(s *metrics.Scrape, topics map[string]tiering.Totals, reads map[string]reader.Traffic, unuploaded map[string]watch.Unuploaded) {
-	names := slices.SortedFunc(maps.Keys(topics), func(a, b string) int {
+	names := sorting.KeysFunc(topics, func(a, b string) int {
 		return cmp.Or(cmp.Compare(topics[b].Waited, topics[a].Waited), cmp.Compare(unuploaded[b].Age, unuploaded[a].Age),
 			cmp.Compare(topics[b].Remote.Bytes, topics[a].Remote.Bytes), cmp.Compare(a, b))
 	})

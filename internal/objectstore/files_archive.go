@@ -9,8 +9,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
+
+	"barnabas/internal/base/sorting"
 )
 
 // The file of an unfinished upload is hidden, and its name begins with a hash of its object's name.
@@ -156,7 +157,7 @@ func (l *fileListing) walk(dir string) error {
 			keys = append(keys, key)
 		}
 	}
-	slices.Sort(keys)
+	sorting.Sort(keys)
 	for _, key := range keys {
 		if err := l.visit(key); err != nil || l.page.Next != "" {
 			return err

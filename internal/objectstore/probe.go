@@ -5,9 +5,10 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"slices"
 	"sync/atomic"
 	"time"
+
+	"barnabas/internal/base/sorting"
 )
 
 // probeLifetime is the age after which an object of a probe belongs to none that still runs.
@@ -86,7 +87,7 @@ func (p *Probed) deleteProbes(ctx context.Context, prefix string, own []string) 
 		_ = p.Delete(ctx, key)
 	}
 	page, _ := p.List(ctx, prefix, "")
-	slices.SortFunc(page.Entries, func(a, b Entry) int { return a.Modified.Compare(b.Modified) })
+	sorting.SortFunc(page.Entries, func(a, b Entry) int { return a.Modified.Compare(b.Modified) })
 	for _, entry := range page.Entries {
 		if time.Since(entry.Modified) < probeLifetime || p.Delete(ctx, entry.Key) != nil {
 			return

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/remotelog/bucket"
 )
 
@@ -29,7 +30,7 @@ func List(ctx context.Context, b *bucket.Bucket) ([]int64, error) {
 			numbers = append(numbers, number)
 		}
 	}
-	slices.Sort(numbers)
+	sorting.Sort(numbers)
 	slices.Reverse(numbers)
 	return numbers, nil
 }

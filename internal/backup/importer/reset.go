@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -14,6 +13,7 @@ import (
 
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/base/retry"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/protocol/kafka"
 )
@@ -38,8 +38,8 @@ func Reset(ctx context.Context, cluster *inspect.Cluster, partitions []kafka.Top
 	for _, p := range partitions {
 		byTopic[p.Topic] = append(byTopic[p.Topic], p.Partition)
 	}
-	for _, name := range slices.Sorted(maps.Keys(byTopic)) {
-		for numbers := range slices.Chunk(slices.Compact(slices.Sorted(slices.Values(byTopic[name]))), resetPartitions) {
+	for _, name := range sorting.Keys(byTopic) {
+		for numbers := range slices.Chunk(slices.Compact(sorting.Sorted(slices.Values(byTopic[name]))), resetPartitions) {
 			r := &reset{conn: conn, topic: name, partitions: numbers}
 			if err := r.run(ctx); err != nil {
 				return fmt.Errorf("reset partitions of topic %s: %w", name, err)

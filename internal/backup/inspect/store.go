@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/internal/base/retry"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/objectstore"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/remotelog"
@@ -102,7 +103,7 @@ func sampleUploads(segments *Catalog) []sample {
 			}
 		}
 	}
-	slices.SortFunc(uploads, func(a, b upload) int { return cmp.Compare(b.time, a.time) })
+	sorting.SortFunc(uploads, func(a, b upload) int { return cmp.Compare(b.time, a.time) })
 	at := func(i int) remotelog.Segment {
 		s, _ := segments.Get(partitions[uploads[i].partition], uploads[i].id)
 		return s

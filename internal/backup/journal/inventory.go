@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"maps"
 	"slices"
 
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/objectstore"
 	"barnabas/internal/protocol/kafka"
 )
@@ -33,7 +33,7 @@ type expectedPack struct{ size, span int64 }
 // upkeep may have replaced its packs since the caller took its view.
 func (o *objects) takeInventory(ctx context.Context, spans []Span) (*inventory, error) {
 	n := &inventory{objects: o, unread: slices.Clone(spans), expected: map[string]expectedPack{}, suspects: map[int64]bool{}}
-	slices.SortFunc(n.unread, func(a, b Span) int { return cmp.Compare(a.Lowest, b.Lowest) })
+	sorting.SortFunc(n.unread, func(a, b Span) int { return cmp.Compare(a.Lowest, b.Lowest) })
 	var count int64
 	for object, err := range o.list(ctx, packsDir) {
 		if err == nil {
@@ -96,7 +96,7 @@ func (e *Editor) TakeInventory(ctx context.Context) (Inventory, error) {
 	}
 	others, err := o.checkEntriesAndChapters(ctx, v)
 	const otherListings = 2 // of the entries and of the chapters
-	return Inventory{Suspects: slices.Sorted(maps.Keys(n.suspects)), Damaged: append(n.damaged, others...), Cost: n.cost + otherListings}, err
+	return Inventory{Suspects: sorting.Keys(n.suspects), Damaged: append(n.damaged, others...), Cost: n.cost + otherListings}, err
 }
 
 // checkEntriesAndChapters returns the ErrDamaged of each entry and folded chapter that is missing or resized.
@@ -120,7 +120,7 @@ func (o *objects) checkEntriesAndChapters(ctx context.Context, v *view) (damaged
 			}
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(sizes)) {
+	for _, name := range sorting.Keys(sizes) {
 		err := o.readAt(ctx, name, sizes[name], make([]byte, 1), sizes[name]-1)
 		if errors.Is(err, ErrDamaged) {
 			damaged = append(damaged, err)
@@ -183,7 +183,7 @@ func (o *objects) findLosses(ctx context.Context, v *view, p state.Point, from m
 
 // suspectSpans returns those of some spans that are marked as damaged, or whose packs a listing lacks, once each.
 func (o *objects) suspectSpans(ctx context.Context, v *view, spans []Span) ([]Span, error) {
-	slices.SortFunc(spans, func(a, b Span) int { return cmp.Compare(a.First, b.First) })
+	sorting.SortFunc(spans, func(a, b Span) int { return cmp.Compare(a.First, b.First) })
 	spans = slices.CompactFunc(spans, func(a, b Span) bool { return a.First == b.First })
 	packs := 0
 	for _, s := range v.spans() {

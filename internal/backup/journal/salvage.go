@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 )
 
 // Loss is offsets that only damaged or missing objects have.
@@ -24,7 +25,7 @@ type Loss struct {
 const maxLossObjects = 8
 
 func sortLosses(losses []Loss) []Loss {
-	slices.SortFunc(losses, func(a, b Loss) int { return comparePieces(a.Piece, b.Piece) })
+	sorting.SortFunc(losses, func(a, b Loss) int { return comparePieces(a.Piece, b.Piece) })
 	return losses
 }
 

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"slices"
+
+	"barnabas/internal/base/sorting"
 )
 
 // Confirm returns an ErrOtherWriter unless the newest entry that the editor knows is the newest of the journal.
@@ -97,7 +99,7 @@ type referencedNames struct {
 
 func referencesOf(v *view) *referencedNames {
 	n := &referencedNames{known: map[string]bool{}, unread: slices.Clone(v.catalog.Spans)}
-	slices.SortFunc(n.unread, func(a, b Span) int { return cmp.Compare(a.Lowest, b.Lowest) })
+	sorting.SortFunc(n.unread, func(a, b Span) int { return cmp.Compare(a.Lowest, b.Lowest) })
 	for _, s := range v.catalog.Spans {
 		n.known[s.Name] = true
 	}

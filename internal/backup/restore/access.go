@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 )
 
 // access is the settings of the backup that the target lacks.
@@ -144,7 +144,7 @@ func (p *Plan) planACLs(ctx context.Context) error {
 	for _, acl := range present {
 		delete(missing, acl)
 	}
-	p.access.acls = slices.SortedFunc(maps.Keys(missing), func(a, b client.ACL) int { return strings.Compare(a.String(), b.String()) })
+	p.access.acls = sorting.KeysFunc(missing, func(a, b client.ACL) int { return strings.Compare(a.String(), b.String()) })
 	p.ACLs = len(missing)
 	return nil
 }
@@ -221,7 +221,7 @@ func (p *Plan) planQuotas(ctx context.Context) error {
 }
 
 func (p *Plan) planGroupConfigs(ctx context.Context, groups map[string]state.Group) error {
-	present, err := p.options.Cluster.Configs(ctx, client.GroupConfigs, slices.Sorted(maps.Keys(groups)))
+	present, err := p.options.Cluster.Configs(ctx, client.GroupConfigs, sorting.Keys(groups))
 	if err != nil {
 		return fmt.Errorf("read the configurations of the target's groups: %w", err)
 	}
@@ -272,7 +272,7 @@ func (e *execution) applyAccess(ctx context.Context) error {
 		}
 	}
 	// An interruption must not leave an ALLOW without the DENY that limits it.
-	slices.SortStableFunc(e.access.acls, func(a, b client.ACL) int { return strings.Compare(b.Permission, a.Permission) })
+	sorting.SortStableFunc(e.access.acls, func(a, b client.ACL) int { return strings.Compare(b.Permission, a.Permission) })
 	for acls := range slices.Chunk(e.access.acls, changesPerRequest) {
 		if err := admin.CreateACLs(ctx, acls...); err != nil {
 			return fmt.Errorf("create the ACLs: %w", err)

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"encoding/json"
 	"maps"
-	"slices"
 	"strings"
 
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/record"
 )
 
@@ -29,7 +29,7 @@ func (p *Plan) warnOfStreamsApplications() {
 			internal = append(internal, id)
 		}
 	}
-	for _, group := range slices.Sorted(maps.Keys(inputs)) {
+	for _, group := range sorting.Keys(inputs) {
 		found := false
 		// A generation reads its topics at different moments.
 		consistent := !p.point.isGeneration()
@@ -81,6 +81,6 @@ func (p *Plan) warnOfConnectors() {
 	}
 	if len(connectors) > 0 && len(behind) > 0 {
 		p.warn("The positions of these source connectors can be ahead of the restored records: %s. One that writes to %s skips what is lost there, unless you set its offsets back before you start it.",
-			strings.Join(slices.Sorted(maps.Keys(connectors)), ", "), strings.Join(behind, " or "))
+			strings.Join(sorting.Keys(connectors), ", "), strings.Join(behind, " or "))
 	}
 }

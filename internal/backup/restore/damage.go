@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"barnabas/internal/backup/journal"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
 )
@@ -51,7 +51,7 @@ func (d *damage) add(l journal.Loss) {
 		}
 	}
 	others = append(others, added)
-	slices.SortFunc(others, func(a, b lostRange) int { return cmp.Compare(a.From, b.From) })
+	sorting.SortFunc(others, func(a, b lostRange) int { return cmp.Compare(a.From, b.From) })
 	d.set(l.Partition, others)
 }
 
@@ -65,7 +65,7 @@ func (d *damage) set(partition int32, ranges []lostRange) {
 // join returns the range from the first to the last offset of two.
 func (r lostRange) join(other lostRange) lostRange {
 	return lostRange{From: min(r.From, other.From), To: max(r.To, other.To), AbortsUnknown: r.AbortsUnknown || other.AbortsUnknown,
-		objects: slices.Compact(slices.Sorted(slices.Values(slices.Concat(r.objects, other.objects))))}
+		objects: slices.Compact(sorting.Sorted(slices.Values(slices.Concat(r.objects, other.objects))))}
 }
 
 // offsets counts the lost offsets.
@@ -141,14 +141,14 @@ func (p *Plan) planDamage(t *Topic) {
 		}
 		return
 	}
-	for _, partition := range slices.Sorted(maps.Keys(t.damage.lost)) {
+	for _, partition := range sorting.Keys(t.damage.lost) {
 		t.problem("Topic %s lacks %s. %s.", t.Source, describeRanges(partition, t.damage.lost[partition]), allowGapsAdvice)
 	}
 }
 
 // describeDamage returns a text for each partition with lost offsets.
 func (p *Plan) describeDamage(t *Topic) (texts []string) {
-	for _, partition := range slices.Sorted(maps.Keys(t.damage.lost)) {
+	for _, partition := range sorting.Keys(t.damage.lost) {
 		ranges := t.damage.lost[partition]
 		text := fmt.Sprintf("Topic %s lacks %s. A transaction with records there is restored in part.", t.Source, describeRanges(partition, ranges))
 		if slices.ContainsFunc(ranges, func(r lostRange) bool { return r.AbortsUnknown }) {
@@ -174,7 +174,7 @@ func describeRanges(partition int32, ranges []lostRange) string {
 		offsets = append(offsets, fmt.Sprintf("%d to %d", r.From, r.To-1))
 		objects = append(objects, r.objects...)
 	}
-	objects = slices.Compact(slices.Sorted(slices.Values(objects)))
+	objects = slices.Compact(sorting.Sorted(slices.Values(objects)))
 	text := fmt.Sprintf("the offsets %s of partition %d", strings.Join(offsets, ", "), partition)
 	switch {
 	case len(objects) == 0:

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 )
 
 // isHostSpecific reports whether a broker's key names the addresses, files or plug-ins of the old cluster.
@@ -37,7 +37,7 @@ func (p *Plan) planDefaults(ctx context.Context) error {
 	for _, e := range described[cluster] {
 		present[e.Name] = e.Value
 	}
-	for _, key := range slices.Sorted(maps.Keys(saved.Defaults)) {
+	for _, key := range sorting.Keys(saved.Defaults) {
 		change := client.Set(key, saved.Defaults[key])
 		current, set := present[key]
 		// A new cluster sets this default by itself (KIP-966).

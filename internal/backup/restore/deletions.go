@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -68,7 +69,7 @@ func (p *Plan) listDeletions() (deletions []deletion) {
 			deletions = append(deletions, deletion{id: id, Deleted: d})
 		}
 	}
-	slices.SortFunc(deletions, func(a, b deletion) int {
+	sorting.SortFunc(deletions, func(a, b deletion) int {
 		return cmp.Or(cmp.Compare(a.LastPoint, b.LastPoint), cmp.Compare(a.Name, b.Name))
 	})
 	return deletions

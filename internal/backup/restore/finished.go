@@ -2,11 +2,11 @@ package restore
 
 import (
 	"context"
-	"maps"
 	"slices"
 
 	"barnabas/client"
 	"barnabas/internal/backup/progress"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/offsetgap"
@@ -67,7 +67,7 @@ func (p *Plan) reviewConfigs(ctx context.Context) {
 	if err != nil {
 		p.warn("Cannot check the configurations of the topics that an earlier run has created: %v", err)
 	}
-	for _, key := range slices.Sorted(maps.Keys(p.options.Configs)) {
+	for _, key := range sorting.Keys(p.options.Configs) {
 		lacking := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 			config, described := configs[name]
 			value, own := config.Own[key]

@@ -2,12 +2,12 @@ package restore
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"barnabas/internal/backup/importer"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -107,7 +107,7 @@ func (p *Plan) describeLag(topics []*Topic) {
 	}
 	if len(behind) > 0 {
 		p.note("Up to %d unused offsets follow the restored records of a partition. Monitors that subtract offsets count them as lag of the groups that are behind, "+
-			"at the latest until those have read a new record: %s.", largest, listNames(slices.Sorted(maps.Keys(behind))))
+			"at the latest until those have read a new record: %s.", largest, listNames(sorting.Keys(behind)))
 	}
 }
 

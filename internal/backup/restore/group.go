@@ -11,6 +11,7 @@ import (
 	"barnabas/client"
 	"barnabas/internal/backup/inspect"
 	logsource "barnabas/internal/backup/source"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/groupadmin"
 )
 
@@ -177,7 +178,7 @@ func (p *GroupPlan) planConfigs(ctx context.Context, g *Group) error {
 	if err != nil {
 		return err
 	}
-	for _, key := range slices.Sorted(maps.Keys(saved)) {
+	for _, key := range sorting.Keys(saved) {
 		if own, set := present[g.ID].Own[key]; !set {
 			g.Configs[key] = saved[key]
 		} else if own != saved[key] {
@@ -220,7 +221,7 @@ func (p *GroupPlan) checkIntent(g *Group) {
 		}
 	}
 	if len(others) > 0 {
-		p.lose("Group %s keeps its current offsets in these topics, because restore point %d has none there: %s.", g.ID, g.Generation, strings.Join(slices.Sorted(maps.Keys(others)), ", "))
+		p.lose("Group %s keeps its current offsets in these topics, because restore point %d has none there: %s.", g.ID, g.Generation, strings.Join(sorting.Keys(others), ", "))
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 )
 
 // usualPointAge is how much older than the requested time a point may be without a warning.
@@ -157,6 +158,6 @@ func (g *Group) savedTopics() (names []string) {
 			names = append(names, g.point.Topics[key.Topic].Name)
 		}
 	}
-	slices.Sort(names)
+	sorting.Sort(names)
 	return slices.Compact(names)
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -33,7 +34,7 @@ func incarnationsOf(p point) map[string][]incarnation {
 		incarnations[t.Name] = append(incarnations[t.Name], incarnation{id: id, lastPoint: t.LastPoint, deleted: t.Noticed})
 	}
 	for _, list := range incarnations {
-		slices.SortFunc(list, func(a, b incarnation) int { return cmp.Compare(b.lastPoint, a.lastPoint) })
+		sorting.SortFunc(list, func(a, b incarnation) int { return cmp.Compare(b.lastPoint, a.lastPoint) })
 	}
 	return incarnations
 }

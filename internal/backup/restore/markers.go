@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"maps"
 	"math"
-	"slices"
 
 	"barnabas/internal/backup/inspect"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/logstate"
 	"barnabas/internal/protocol/record"
@@ -229,7 +229,7 @@ func encodeSnapshot(open openTransactions, timestamp kafka.TimestampMs) []byte {
 }
 
 func oldestFirst(open openTransactions) []inspect.Transaction {
-	return slices.SortedFunc(maps.Keys(open), func(a, b inspect.Transaction) int { return cmp.Compare(a.First, b.First) })
+	return sorting.KeysFunc(open, func(a, b inspect.Transaction) int { return cmp.Compare(a.First, b.First) })
 }
 
 // useEarlierFirstOffsets gives open transactions the first offsets that later segments have for them. If the first

@@ -11,6 +11,7 @@ import (
 	"barnabas/client"
 	"barnabas/internal/backup/progress"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/workers"
 	"barnabas/internal/protocol/kafka"
 )
@@ -52,7 +53,7 @@ func (p *Plan) planOffsets(t *Topic) {
 	t.shareOffsets = map[string]startOffsets{}
 	readers := p.positions[t.id]
 	var ahead []string
-	for _, r := range slices.SortedFunc(maps.Keys(readers), func(a, b groupKey) int { return strings.Compare(a.group, b.group) }) {
+	for _, r := range sorting.KeysFunc(readers, func(a, b groupKey) int { return strings.Compare(a.group, b.group) }) {
 		unknown := 0
 		for number, extent := range t.extents {
 			position, saved := readers[r][int32(number)]
@@ -137,7 +138,7 @@ func (p *Plan) checkMembers(ctx context.Context, groups, shareGroups map[string]
 	if err != nil {
 		p.warn("Cannot check whether the target's groups have members: %v", err)
 	}
-	slices.SortFunc(listed, func(a, b client.GroupListing) int { return strings.Compare(a.GroupID, b.GroupID) })
+	sorting.SortFunc(listed, func(a, b client.GroupListing) int { return strings.Compare(a.GroupID, b.GroupID) })
 	for _, g := range listed {
 		switch {
 		case !groups[g.GroupID] || g.State == "Dead":
@@ -222,7 +223,7 @@ func (e *execution) commitOffsets(ctx context.Context, topics []*Topic) (warning
 		return nil, nil
 	}
 	e.options.Progress("committing the offsets of %d groups", len(wanted))
-	groups := slices.Sorted(maps.Keys(wanted))
+	groups := sorting.Keys(wanted)
 	// A group whose offsets cannot be read is not in the result.
 	present, listErr := e.options.Cluster.Admin.ListOffsetsOfGroups(ctx, groups...)
 	for _, group := range groups {

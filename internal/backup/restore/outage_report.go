@@ -3,12 +3,12 @@ package restore
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 )
 
 // describeOutage says what the cut by time has added, and what it could not add or decide (invariant 11).
@@ -126,7 +126,7 @@ func (p *Plan) describeRepeats(o *outage) {
 	}
 	if len(readers) > 0 {
 		p.lose("Transactions from after restore point %d are restored without the positions that they committed. If one of these is an exactly-once application, it repeats its output: %s. "+
-			"--generation %[1]d restores positions and transactions of one moment, without the later records.", o.base.Number, strings.Join(slices.Sorted(maps.Keys(readers)), ", "))
+			"--generation %[1]d restores positions and transactions of one moment, without the later records.", o.base.Number, strings.Join(sorting.Keys(readers), ", "))
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 )
 
 // outageTopic is a selected topic that the base point or a later one has.
@@ -32,7 +33,7 @@ func (p *Plan) listOutageTopics(ctx context.Context, o *outage) error {
 	sources := map[int64]point{o.base.Number: o.base, o.later.Number: o.later}
 	incarnations := incarnationsOf(o.later)
 	owners := p.restoredGroups(o)
-	for _, name := range slices.Sorted(maps.Keys(incarnations)) {
+	for _, name := range sorting.Keys(incarnations) {
 		for _, inc := range slices.Backward(incarnations[name]) {
 			if inc.lastPoint < o.base.Number || !p.options.selects(name) {
 				continue

@@ -2,10 +2,10 @@ package restore
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
 )
@@ -96,7 +96,7 @@ func (c *partitionCut) endTransaction(h record.Header, batch []byte) error {
 
 // leftOut returns the first part of each producer that is not restored.
 func (c *partitionCut) leftOut() (parts []state.Transaction) {
-	for _, id := range slices.Sorted(maps.Keys(c.producers)) {
+	for _, id := range sorting.Keys(c.producers) {
 		if part := c.producers[id].after; part != nil && !part.Included && part.First < c.end {
 			parts = append(parts, part.Transaction)
 		}

@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/progress"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/remotelog"
 	"barnabas/internal/remotelog/bucket"
@@ -51,7 +52,7 @@ type partition struct {
 var errDefect = errors.New("a segment has a defect")
 
 func (p *partition) plan(ctx context.Context, closingEpoch kafka.LeaderEpoch) error {
-	slices.SortFunc(p.segments, func(a, b *sourceSegment) int {
+	sorting.SortFunc(p.segments, func(a, b *sourceSegment) int {
 		return cmp.Or(cmp.Compare(a.name.Start, b.name.Start), slices.Compare(a.name.ID[:], b.name.ID[:]))
 	})
 	for {
@@ -310,6 +311,6 @@ func (p *partition) describeLogsWithoutManifest(from, to kafka.Offset) []string 
 				p.source.Prefix()+name.String()+string(bucket.LogSuffix), name.Start, bucket.ManifestSuffix))
 		}
 	}
-	slices.Sort(texts)
+	sorting.Sort(texts)
 	return texts
 }

@@ -2,12 +2,12 @@ package restore
 
 import (
 	"context"
-	"maps"
 	"math"
 	"slices"
 
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -113,7 +113,7 @@ func (p *Plan) pointOfEarlierRun(ctx context.Context, limit int64) (point, bool,
 			numbers[run.Point] = true
 		}
 	}
-	for _, number := range slices.Backward(slices.Sorted(maps.Keys(numbers))) {
+	for _, number := range slices.Backward(sorting.Keys(numbers)) {
 		candidate, err := p.archive.load(ctx, number)
 		if isGone(err) {
 			continue
@@ -195,7 +195,7 @@ func (p *Plan) readLaterPoints(ctx context.Context) error {
 			}
 		}
 	}
-	for _, number := range slices.Backward(slices.Sorted(maps.Keys(uses))) {
+	for _, number := range slices.Backward(sorting.Keys(uses)) {
 		later, err := p.loadFrom(ctx, newest, number)
 		if err != nil {
 			return err

@@ -13,6 +13,7 @@ import (
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/progress"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
 )
@@ -55,7 +56,7 @@ func (e *execution) createForProducer(ctx context.Context, t *Topic) error {
 // afterwards, so that an interruption leaves no finished topic with the overrides.
 func (e *execution) endLoading(ctx context.Context, t *Topic) error {
 	e.options.Progress("configuring %s", t.Name)
-	if keys := slices.Sorted(maps.Keys(e.loadingOverrides(t))); len(keys) > 0 {
+	if keys := sorting.Keys(e.loadingOverrides(t)); len(keys) > 0 {
 		if err := e.resetKeys(ctx, t, keys...); err != nil {
 			return err
 		}

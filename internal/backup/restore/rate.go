@@ -2,12 +2,11 @@ package restore
 
 import (
 	"context"
-	"maps"
 	"math"
-	"slices"
 	"time"
 
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -54,7 +53,7 @@ func (p *Plan) estimateMargins(ctx context.Context, topics []*Topic) (map[*Topic
 			}
 		}
 	}
-	for _, number := range slices.Sorted(maps.Keys(byLastPoint)) {
+	for _, number := range sorting.Keys(byLastPoint) {
 		last, err := p.loadFrom(ctx, newest, number)
 		if err == nil {
 			err = p.raiseMargins(ctx, margins, last.Point, byLastPoint[number])

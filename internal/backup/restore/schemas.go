@@ -5,13 +5,12 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"math"
-	"slices"
 	"strings"
 	"time"
 
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
 )
@@ -130,7 +129,7 @@ func (ids schemaIDs) reserved(name string) int64 {
 func (ids schemaIDs) reservations(at kafka.Offset) ([]byte, error) {
 	builder := record.NewBuilder(record.BatchOptions{BaseOffset: at})
 	count := 0
-	for _, name := range slices.Sorted(maps.Keys(ids)) {
+	for _, name := range sorting.Keys(ids) {
 		id := ids.reserved(name)
 		if id == ids[name] {
 			continue

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/objectstore"
 	"barnabas/internal/protocol/kafka"
 )
@@ -53,7 +54,7 @@ func (p *Plan) selectTopics(ctx context.Context) error {
 			p.refuseUnknown(name)
 		}
 	}
-	slices.Sort(names)
+	sorting.Sort(names)
 	for _, name := range slices.Compact(names) {
 		if t := p.selectTopic(name, saved[name], found[name]); t != nil {
 			p.Topics = append(p.Topics, t)
@@ -90,7 +91,7 @@ func (p *Plan) findSegments(ctx context.Context, saved map[string]state.ID) (fou
 // selectTopic chooses among the topics that have had one name. The id is zero if the point has none.
 // It returns nil to restore none.
 func (p *Plan) selectTopic(name string, id state.ID, found []*tieredTopic) *Topic {
-	slices.SortFunc(found, func(a, b *tieredTopic) int { return cmp.Compare(b.lastUpload, a.lastUpload) })
+	sorting.SortFunc(found, func(a, b *tieredTopic) int { return cmp.Compare(b.lastUpload, a.lastUpload) })
 	var chosen *tieredTopic
 	if i := slices.IndexFunc(found, func(t *tieredTopic) bool { return t.id == kafka.UUID(id) }); i >= 0 {
 		chosen = found[i]

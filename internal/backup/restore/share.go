@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/workers"
 	"barnabas/internal/clientkit/groupadmin"
 	"barnabas/internal/protocol/kafka"
@@ -52,7 +53,7 @@ func (e *execution) setShareOffsets(ctx context.Context, topics []*Topic) (warni
 		return nil, nil
 	}
 	e.options.Progress("setting the offsets of %d share groups", len(wanted))
-	groups := slices.Sorted(maps.Keys(wanted))
+	groups := sorting.Keys(wanted)
 	others := make([]int, len(groups))
 	failures := make([]error, len(groups))
 	workers.Each(len(groups), e.options.Parallelism, func(i int) {

@@ -19,6 +19,7 @@ import (
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/progress"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -235,7 +236,7 @@ func (p *Plan) describeInherited() {
 			}
 		}
 	}
-	for _, setting := range slices.Sorted(maps.Keys(names)) {
+	for _, setting := range sorting.Keys(names) {
 		key, _, _ := strings.Cut(setting, "=")
 		if topics := names[setting]; len(topics) == 1 {
 			p.warn("Topic %s gets %s, which it inherited from the old brokers. The target's default is %s.", topics[0], setting, p.defaults[key])
@@ -313,7 +314,7 @@ func (p *Plan) checkCreation(ctx context.Context, t *Topic) error {
 // dropUnknownKeys removes the keys of the backup that the target's topics do not have, such as those
 // of another vendor. It reports whether there were any.
 func (p *Plan) dropUnknownKeys(t *Topic) (dropped bool) {
-	for _, key := range slices.Sorted(maps.Keys(t.configs)) {
+	for _, key := range sorting.Keys(t.configs) {
 		_, known := p.defaults[key]
 		if _, asked := p.options.Configs[key]; !known && !asked {
 			t.warn("Topic %s does not get %s=%s, because the target does not know that key.", t.Name, key, t.configs[key])

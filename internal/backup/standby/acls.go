@@ -12,6 +12,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 )
 
 // The follower saves each ACL and quota before it creates it, and changes or deletes only those. It creates DENY
@@ -71,7 +72,7 @@ func (s *savedState) aclChanges(point state.Access, present []client.ACL) (missi
 			revoked = append(revoked, client.ACL(acl))
 		}
 	}
-	slices.SortFunc(revoked, func(a, b client.ACL) int { return cmp.Compare(a.String(), b.String()) })
+	sorting.SortFunc(revoked, func(a, b client.ACL) int { return cmp.Compare(a.String(), b.String()) })
 	return missing, revoked
 }
 

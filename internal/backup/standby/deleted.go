@@ -4,12 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/protocol/kafka"
 )
@@ -22,7 +21,7 @@ import (
 
 // deletedAtSource returns the followed topics that a point does not have, in the order of their names.
 func deletedAtSource(topics map[string]*topic, point state.Point) (deleted []*topic) {
-	for _, name := range slices.Sorted(maps.Keys(topics)) {
+	for _, name := range sorting.Keys(topics) {
 		t := topics[name]
 		if _, current := point.Topics[t.source]; t.followed && !current {
 			deleted = append(deleted, t)

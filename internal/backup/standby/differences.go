@@ -8,6 +8,7 @@ import (
 	"barnabas/client"
 	"barnabas/internal/backup/restore"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -17,7 +18,7 @@ type reasons []string
 // add appends a phrase with a list of names, unless the list is empty.
 func (r *reasons) add(format string, names []string) {
 	if len(names) > 0 {
-		slices.Sort(names)
+		sorting.Sort(names)
 		*r = append(*r, fmt.Sprintf(format, listNames(slices.Compact(names))))
 	}
 }
@@ -78,7 +79,7 @@ func (s *sourceState) writtenTopics(point state.Point) (names []string) {
 			names = append(names, name)
 		}
 	}
-	slices.Sort(names)
+	sorting.Sort(names)
 	return names
 }
 
@@ -141,7 +142,7 @@ func (s *sourceState) groupsWithMembers(of part) (groups []string) {
 			groups = append(groups, g.GroupID)
 		}
 	}
-	slices.Sort(groups)
+	sorting.Sort(groups)
 	return groups
 }
 

@@ -2,10 +2,10 @@ package standby
 
 import (
 	"context"
-	"maps"
 	"slices"
 
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 )
 
 // compareEarlierPromotions reports what the source has accepted under the names that earlier promotions have
@@ -63,7 +63,7 @@ func (p *promotion) changesSince(ctx context.Context, promoted part) (topics, gr
 			topics = append(topics, name)
 		}
 	}
-	slices.Sort(topics)
+	sorting.Sort(topics)
 	return slices.Compact(topics), source.advancedGroups(promoted, point), nil
 }
 
@@ -90,5 +90,5 @@ func (s *sourceState) advancedGroups(of part, point state.Point) []string {
 			groups[p.group] = true
 		}
 	}
-	return slices.Sorted(maps.Keys(groups))
+	return sorting.Keys(groups)
 }

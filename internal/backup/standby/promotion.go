@@ -14,6 +14,7 @@ import (
 	"barnabas/internal/backup/restore"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/remotelog/bucket"
 )
 
@@ -267,7 +268,7 @@ func (p *promotion) chooseParts() error {
 				chosen.Exclude = append(chosen.Exclude, t.Name)
 			}
 		}
-		slices.Sort(chosen.Exclude)
+		sorting.Sort(chosen.Exclude)
 		chosen.Exclude = slices.Compact(chosen.Exclude)
 	}
 	for _, name := range p.Topics {
@@ -305,7 +306,7 @@ func (p *promotion) chooseDeletedParts() error {
 	if len(found) == 0 {
 		return errors.New("the standby has no topic that the source has deleted")
 	}
-	for _, number := range slices.Sorted(maps.Keys(byPoint)) {
+	for _, number := range sorting.Keys(byPoint) {
 		p.record.Parts = append(p.record.Parts, part{Point: number, Topics: byPoint[number]})
 	}
 	return nil

@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/backup/journal"
 	"barnabas/internal/backup/restore"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -149,7 +150,7 @@ func (p *promotion) plan(ctx context.Context) (*Report, error) {
 // cannot finish its topics, because they may have records after a transaction that has committed since.
 func (p *promotion) describeExpiredPart(report *Report, expired part) {
 	var held []string
-	for _, name := range slices.Sorted(maps.Keys(p.topics)) {
+	for _, name := range sorting.Keys(p.topics) {
 		if p.topics[name].followed && expired.selects(name) {
 			held = append(held, name)
 		}
@@ -257,7 +258,7 @@ func (p *promotion) describeSharedGroups(report *Report, of part, point state.Po
 	}
 	maps.DeleteFunc(inside, func(group string, _ bool) bool { return !outside[group] })
 	if len(inside) > 0 && len(p.record.Parts) == 1 {
-		report.warn("These groups also read topics that are not promoted: %s. They cannot read those on the standby, and must be stopped again when those are promoted.", listNames(slices.Sorted(maps.Keys(inside))))
+		report.warn("These groups also read topics that are not promoted: %s. They cannot read those on the standby, and must be stopped again when those are promoted.", listNames(sorting.Keys(inside)))
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 )
 
 // A restore point has only the start offset of a share group, and the group gets all records from there on. But
@@ -34,6 +35,6 @@ func (s *sourceState) repeatingShareGroups(moved map[state.PositionKey]bool) (gr
 			groups = append(groups, p.group)
 		}
 	}
-	slices.Sort(groups)
+	sorting.Sort(groups)
 	return slices.Compact(groups)
 }

@@ -6,12 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
 
 	"barnabas/client"
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/workers"
 	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/protocol/kafka"
@@ -82,7 +82,7 @@ func (r *round) wantedTopics() (ids []state.ID) {
 			ids = append(ids, id)
 		}
 	}
-	slices.SortFunc(ids, func(a, b state.ID) int { return cmp.Compare(r.point.Topics[a].Name, r.point.Topics[b].Name) })
+	sorting.SortFunc(ids, func(a, b state.ID) int { return cmp.Compare(r.point.Topics[a].Name, r.point.Topics[b].Name) })
 	return ids
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -63,7 +64,7 @@ func (p Piece) Within(from, to kafka.Offset) Piece {
 // Without returns the parts of the piece that none of some others has, in ascending order. None is empty.
 // The others are of the same copy, and in any order.
 func (p Piece) Without(others []Piece) (rest []Piece) {
-	for _, other := range slices.SortedFunc(slices.Values(others), func(a, b Piece) int { return cmp.Compare(a.From, b.From) }) {
+	for _, other := range sorting.SortedFunc(slices.Values(others), func(a, b Piece) int { return cmp.Compare(a.From, b.From) }) {
 		if other.Empty() {
 			continue
 		}

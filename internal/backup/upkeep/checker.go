@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/backup/journal"
+	"barnabas/internal/base/sorting"
 )
 
 // CheckOptions configure a Checker.
@@ -116,7 +117,7 @@ func (c *Checker) followCatalog() {
 // examineDue begins with the newest spans, whose offsets the cluster is the most likely to have.
 func (c *Checker) examineDue(ctx context.Context) error {
 	defer c.followCatalog()
-	entries := slices.Sorted(maps.Keys(c.due))
+	entries := sorting.Keys(c.due)
 	for _, entry := range slices.Backward(entries[max(0, len(entries)-spansPerStep):]) {
 		if c.countGaps() >= maxGaps && c.findings[c.spanAt(entry).Name] == nil {
 			continue

@@ -9,6 +9,7 @@ import (
 
 	"barnabas/internal/backup/journal"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 )
 
 const (
@@ -30,7 +31,7 @@ type finding struct {
 }
 
 func (c *Checker) newestFirst() []*finding {
-	return slices.SortedFunc(maps.Values(c.findings), func(a, b *finding) int { return cmp.Compare(b.entry, a.entry) })
+	return sorting.SortedFunc(maps.Values(c.findings), func(a, b *finding) int { return cmp.Compare(b.entry, a.entry) })
 }
 
 // Repair is some gaps of one span. Whoever copies them may have it in another goroutine until FinishRepair.

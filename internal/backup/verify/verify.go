@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/internal/backup/inspect"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/remotelog"
 	"barnabas/internal/remotelog/bucket"
@@ -107,7 +108,7 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	for _, err := range v.catalog.Unreadable {
 		v.add(Finding{Kind: UnreadableMetadata, Subject: remotelog.MetadataTopic, Detail: err.Error()})
 	}
-	slices.SortFunc(v.report.Findings, func(a, b Finding) int {
+	sorting.SortFunc(v.report.Findings, func(a, b Finding) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Subject, b.Subject), cmp.Compare(a.Detail, b.Detail))
 	})
 	v.report.Findings = slices.Compact(v.report.Findings)

@@ -1,12 +1,11 @@
 package properties
 
 import (
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
 	"barnabas/internal/base/java"
+	"barnabas/internal/base/sorting"
 )
 
 // Store writes what java.util.Properties.store(Writer, "") writes: a line with
@@ -57,7 +56,7 @@ func escape(b *strings.Builder, s string, key bool) {
 // java.util.Properties is iterated: by bucket, and within a bucket by the time
 // of insertion, for which the sorted order stands here.
 func javaOrder(values map[string]string) []string {
-	keys := slices.Sorted(maps.Keys(values))
+	keys := sorting.Keys(values)
 	// A ConcurrentHashMap grows one key earlier than a HashMap.
 	java.SortByBucket(keys, java.StringHash, java.Buckets(java.DefaultBuckets, len(keys)+1))
 	return keys

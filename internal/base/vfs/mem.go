@@ -6,11 +6,12 @@ import (
 	"io/fs"
 	"maps"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"syscall"
 	"time"
+
+	"barnabas/internal/base/sorting"
 )
 
 // Mem is a file system in memory, for tests and the simulator. It keeps what was
@@ -180,7 +181,7 @@ func (m *Mem) ReadDir(path string) ([]Entry, error) {
 		return nil, pathError("readdir", path, syscall.ENOTDIR)
 	}
 	var entries []Entry
-	for _, name := range slices.Sorted(maps.Keys(n.dir)) {
+	for _, name := range sorting.Keys(n.dir) {
 		entries = append(entries, Entry{Name: name, Dir: n.dir[name].dir != nil})
 	}
 	return entries, nil

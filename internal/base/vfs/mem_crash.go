@@ -4,6 +4,8 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+
+	"barnabas/internal/base/sorting"
 )
 
 // OpKind names an operation of Mem that can fail.
@@ -123,7 +125,7 @@ func (n *memNode) survivor(rnd *rand.Rand, seen map[*memNode]*memNode) *memNode 
 		}
 	}
 	s.dir = map[string]*memNode{}
-	for _, name := range slices.Sorted(maps.Keys(names)) {
+	for _, name := range sorting.Keys(names) {
 		s.dir[name] = names[name].survivor(rnd, seen)
 	}
 	s.durable = maps.Clone(s.dir)

@@ -4,12 +4,13 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
-	"slices"
 	"strings"
 	"sync"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"barnabas/internal/base/sorting"
 )
 
 // These calls run several times for each of many logs. Packages os and unix would allocate a copy
@@ -96,7 +97,7 @@ func listDir(path string) (entries []Entry, err error) {
 		case err != nil:
 			return nil, pathError("readdirent", path, err)
 		case n == 0:
-			slices.SortFunc(entries, func(a, b Entry) int { return strings.Compare(a.Name, b.Name) })
+			sorting.SortFunc(entries, func(a, b Entry) int { return strings.Compare(a.Name, b.Name) })
 			return entries, nil
 		}
 		for rest := buf[:n]; len(rest) > 0; {

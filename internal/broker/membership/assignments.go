@@ -4,12 +4,11 @@ import (
 	"bytes"
 	"cmp"
 	"log/slog"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
 	"barnabas/internal/base/retry"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -138,7 +137,7 @@ func (a *Assignments) takeLocked() *kmsg.AssignReplicasToDirsRequest {
 
 // request lists the replicas in order, so that a simulation repeats.
 func (a *Assignments) request(sent map[Replica]assignment) *kmsg.AssignReplicasToDirsRequest {
-	replicas := slices.SortedFunc(maps.Keys(sent), func(x, y Replica) int {
+	replicas := sorting.KeysFunc(sent, func(x, y Replica) int {
 		xDir := sent[x].directory
 		yDir := sent[y].directory
 		return cmp.Or(bytes.Compare(xDir[:], yDir[:]), bytes.Compare(x.Topic[:], y.Topic[:]), cmp.Compare(x.Partition, y.Partition))

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -166,7 +167,7 @@ func (c *core) registration() kmsg.Request {
 	r.Rack = c.o.Rack
 	r.PreviousBrokerEpoch = int64(c.o.PreviousEpoch)
 	dirs := slices.Clone(c.o.LogDirs)
-	slices.SortFunc(dirs, compareUUID)
+	sorting.SortFunc(dirs, compareUUID)
 	r.LogDirs = raw(dirs)
 	return &r
 }
@@ -178,7 +179,7 @@ func (c *core) features() []kmsg.BrokerRegistrationRequestFeature {
 	if c.o.Tiering {
 		out = append(out, kmsg.BrokerRegistrationRequestFeature{Name: kafka.FeatureTieredStorage, MaxSupportedVersion: 1})
 	}
-	slices.SortFunc(out, func(a, b kmsg.BrokerRegistrationRequestFeature) int { return strings.Compare(a.Name, b.Name) })
+	sorting.SortFunc(out, func(a, b kmsg.BrokerRegistrationRequestFeature) int { return strings.Compare(a.Name, b.Name) })
 	return out
 }
 

@@ -3,8 +3,8 @@ package replica
 import (
 	"cmp"
 	"errors"
-	"slices"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/broker/replica/why"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/storage/commitlog"
@@ -29,7 +29,7 @@ func (m *Manager) Why(topic string) []PartitionReasons {
 		f := m.facts(p)
 		out = append(out, PartitionReasons{Partition: p.id.Partition, Reasons: why.Explain(&f, m.env.now().UnixMilli()), Facts: f})
 	}
-	slices.SortFunc(out, func(a, b PartitionReasons) int { return cmp.Compare(a.Partition, b.Partition) })
+	sorting.SortFunc(out, func(a, b PartitionReasons) int { return cmp.Compare(a.Partition, b.Partition) })
 	return out
 }
 

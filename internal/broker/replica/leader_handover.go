@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"barnabas/internal/base/progress"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/wheel"
 	"barnabas/internal/protocol/kafka"
 )
@@ -42,7 +43,7 @@ func (m *Manager) handOver(began time.Time, finish func()) {
 			h.tails = append(h.tails, leaderTail{partition: p, end: r.log.Snapshot().LogEnd()})
 		}
 	}
-	slices.SortFunc(h.tails, func(a, b leaderTail) int { return bySeq(a.partition, b.partition) })
+	sorting.SortFunc(h.tails, func(a, b leaderTail) int { return bySeq(a.partition, b.partition) })
 	if m.env.lease.current.Load().Stopping() {
 		h.warnOfSoleCopies()
 	}

@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/base/chans"
 	"barnabas/internal/base/immut"
 	"barnabas/internal/base/progress"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/wheel"
 	"barnabas/internal/broker/replica/lease"
 	"barnabas/internal/kraft/metadata/image"
@@ -183,7 +184,7 @@ func (k *leaseKeeper) waitingPartitions() []*Partition {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	maps.DeleteFunc(k.waiting, func(p *Partition, _ struct{}) bool { return p.acks.Load().waits.Empty() })
-	return slices.SortedFunc(maps.Keys(k.waiting), bySeq)
+	return sorting.KeysFunc(k.waiting, bySeq)
 }
 
 // release sends the responses that the lease covers by now, and reports whether others still wait.

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/base/progress"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/peer"
 )
@@ -88,7 +89,7 @@ func (s *stoppedFollowers) probe(responsesWait bool) {
 	stopped := s.brokers(now)
 	var due []kafka.BrokerID
 	s.mu.Lock()
-	for _, id := range slices.Sorted(maps.Keys(s.open)) {
+	for _, id := range sorting.Keys(s.open) {
 		b := e.cluster.Load().Broker(id)
 		wanted := s.open[id] == 0 && b != nil && !b.Fenced && (responsesWait || slices.Contains(stopped, id))
 		switch {

@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"slices"
 	"sync/atomic"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/broker/share/inflight"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/sharestate"
@@ -133,7 +133,7 @@ func (m *Manager) reports(ctx context.Context, partitions []*partition) ([]Repor
 			return nil, ctx.Err()
 		}
 	}
-	slices.SortFunc(out, func(a, b Report) int {
+	sorting.SortFunc(out, func(a, b Report) int {
 		return cmp.Or(cmp.Compare(a.Group, b.Group), bytes.Compare(a.Topic[:], b.Topic[:]), cmp.Compare(a.Partition, b.Partition))
 	})
 	return out, nil

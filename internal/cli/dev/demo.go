@@ -14,6 +14,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/properties"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/secure"
 	"barnabas/internal/clientkit/cloudclient"
 	"barnabas/internal/httpd"
@@ -113,7 +114,7 @@ func (c *cluster) prepareDemo(registry service) *demo {
 	if err == nil {
 		err = os.WriteFile(filepath.Join(c.dir, demoFile), properties.Store(settings, time.Now()), 0o600)
 	}
-	return &demo{cluster: c, registryKeys: slices.Sorted(maps.Keys(settings)), err: err}
+	return &demo{cluster: c, registryKeys: sorting.Keys(settings), err: err}
 }
 
 // start runs the demonstration like a service.

@@ -2,11 +2,11 @@ package imagevars
 
 import (
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 
 	"barnabas/internal/base/properties"
+	"barnabas/internal/base/sorting"
 )
 
 // Environment is the variables of a process, without those that describe other containers.
@@ -32,7 +32,7 @@ func Parse(environ []string) Environment {
 			e.linkedBrokers = append(e.linkedBrokers, strings.TrimPrefix(value, "tcp://"))
 		}
 	}
-	slices.Sort(e.linkedBrokers)
+	sorting.Sort(e.linkedBrokers)
 	e.linkedBrokers = slices.Compact(e.linkedBrokers)
 	return e
 }
@@ -71,7 +71,7 @@ func (e Environment) Set(names ...string) []string {
 
 // withPrefix returns the sorted names of the variables that continue after a prefix.
 func (e Environment) withPrefix(prefix string) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(e.values)), func(name string) bool { return name == prefix || !strings.HasPrefix(name, prefix) })
+	return slices.DeleteFunc(sorting.Keys(e.values), func(name string) bool { return name == prefix || !strings.HasPrefix(name, prefix) })
 }
 
 // keyOf returns the key for a variable's name without its prefix. One underscore is a dot, two are an

@@ -1,10 +1,10 @@
 package imagevars
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/security/credentials/jaas"
 	"barnabas/internal/security/credentials/kerberos/krb5conf"
 	"barnabas/internal/security/credentials/keystore"
@@ -113,7 +113,7 @@ func (r *reader) readClientLogin(path string) string {
 	case len(modules) == 1:
 		escape := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`).Replace
 		login := modules[0].Class + " required"
-		for _, name := range slices.Sorted(maps.Keys(modules[0].Options)) {
+		for _, name := range sorting.Keys(modules[0].Options) {
 			login += ` "` + escape(name) + `"="` + escape(modules[0].Options[name]) + `"`
 		}
 		return login + ";"

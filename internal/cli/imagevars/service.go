@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/config/images"
 )
 
@@ -177,4 +177,4 @@ func (r *reader) below(prefix string) map[string]string {
 }
 
 // keysBelow returns the sorted keys of below.
-func (r *reader) keysBelow(prefix string) []string { return slices.Sorted(maps.Keys(r.below(prefix))) }
+func (r *reader) keysBelow(prefix string) []string { return sorting.Keys(r.below(prefix)) }

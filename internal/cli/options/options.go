@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"text/tabwriter"
+
+	"barnabas/internal/base/sorting"
 )
 
 // Argument says whether an option takes a value.
@@ -221,7 +223,7 @@ func (s *Set) Usage(w io.Writer) {
 	t := tabwriter.NewWriter(&table, 0, 8, 2, ' ', 0)
 	fmt.Fprintln(t, "Option\tDescription")
 	fmt.Fprintln(t, "------\t-----------")
-	for _, o := range slices.SortedFunc(slices.Values(s.options), func(a, b Option) int { return strings.Compare(a.Name, b.Name) }) {
+	for _, o := range sorting.SortedFunc(slices.Values(s.options), func(a, b Option) int { return strings.Compare(a.Name, b.Name) }) {
 		head := o.Dashed()
 		switch o.Argument {
 		case Required:

@@ -7,6 +7,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"barnabas/internal/base/sorting"
 )
 
 // The addresses of barnabas dev.
@@ -64,7 +66,7 @@ func Resolve(flag string, overrides map[string]string) (*Cluster, error) {
 	}
 	overrides = trimmed(overrides)
 	servers, hasServers := overrides[ServersKey]
-	for _, key := range slices.Sorted(maps.Keys(overrides)) {
+	for _, key := range sorting.Keys(overrides) {
 		if err := checkProperty(key, overrides[key]); err != nil && !errors.Is(err, errNoProperty) {
 			return nil, err
 		}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -14,6 +13,7 @@ import (
 	"sync"
 
 	"barnabas/internal/base/properties"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/textfile"
 	"barnabas/internal/security/credentials/login"
 )
@@ -79,7 +79,7 @@ func Names() ([]string, error) {
 			names = append(names, name)
 		}
 	}
-	slices.Sort(names)
+	sorting.Sort(names)
 	return names, nil
 }
 
@@ -155,7 +155,7 @@ func Save(p *Profile) error {
 	}
 	escape := strings.NewReplacer(`\`, `\\`, "\n", `\n`, "\r", `\r`)
 	text := fmt.Sprintf("# Properties of Kafka's and the schema registry's clients. Write \\ as \\\\.\n%s=%s\n", versionKey, version)
-	for _, key := range slices.Sorted(maps.Keys(props)) {
+	for _, key := range sorting.Keys(props) {
 		value := props[key]
 		if err := checkProperty(key, value); errors.Is(err, errNoProperty) {
 			return errors.New("a setting does not have the key of a Kafka client, such as security.protocol")

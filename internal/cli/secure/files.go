@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"time"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/security/preset"
 )
 
@@ -109,7 +110,7 @@ func (d Dir) Create(hosts []string, servers string, days int) error {
 
 // nodeNames returns the alternative names of a node's certificate.
 func nodeNames(host string) []string {
-	return slices.Compact(slices.Sorted(slices.Values([]string{host, "localhost", "127.0.0.1"})))
+	return slices.Compact(sorting.Sorted(slices.Values([]string{host, "localhost", "127.0.0.1"})))
 }
 
 func (d Dir) clientFiles(servers, password string) []file {

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/security/credentials/ca"
 	"barnabas/internal/security/credentials/keystore"
 )
@@ -66,7 +67,7 @@ func (d Dir) holders() ([]holder, error) {
 		h.certificate = identity.Leaf
 		list = append(list, h)
 	}
-	slices.SortStableFunc(list, func(a, b holder) int { return cmp.Compare(a.id, b.id) })
+	sorting.SortStableFunc(list, func(a, b holder) int { return cmp.Compare(a.id, b.id) })
 	if !slices.ContainsFunc(list, holder.isNode) {
 		return nil, fmt.Errorf("%s has no directory node-N: give --dir what barnabas secure wrote, or copy the nodes' directories back into it", d)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/profile"
 	"barnabas/internal/cli/tool"
 )
@@ -89,7 +90,7 @@ func (c *Call) names(kind Kind) ([]string, error) {
 		for _, group := range groups {
 			names = append(names, group.GroupID)
 		}
-		slices.Sort(names)
+		sorting.Sort(names)
 		return names, err
 	}
 	return nil, nil

@@ -2,11 +2,10 @@ package short
 
 import (
 	"io"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/tool"
 )
 
@@ -35,7 +34,7 @@ func (c *Call) PrintResults(noun string, results Results) error {
 	}
 	all := []result{}
 	var rows [][]string
-	for _, name := range slices.Sorted(maps.Keys(results)) {
+	for _, name := range sorting.Keys(results) {
 		all = append(all, result{Name: name, Status: results[name]})
 		rows = append(rows, []string{name, results[name]})
 	}

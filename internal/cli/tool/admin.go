@@ -18,6 +18,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/posix"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/argparse"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/clientkit/cloudclient"
@@ -248,7 +249,7 @@ func ResourceErrors(err error, prefix string) (byResource map[string]error, whol
 // It is for topics that were listed a moment ago and may have been deleted since.
 func IgnoreUnknownTopics(err error) error {
 	byResource, whole := ResourceErrors(err, "")
-	for _, resource := range slices.Sorted(maps.Keys(byResource)) {
+	for _, resource := range sorting.Keys(byResource) {
 		if err := byResource[resource]; CodeOf(err) != kafka.ErrUnknownTopicOrPartition {
 			return err
 		}

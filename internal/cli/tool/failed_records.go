@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 )
 
 // maxReported bounds the failures that are printed one by one, and the reasons that the
@@ -67,7 +68,7 @@ func (f *FailedRecords) Err(total int64) error {
 	if f.count == 0 {
 		return nil
 	}
-	slices.SortStableFunc(f.reasons, func(a, b reasonCount) int { return cmp.Compare(b.count, a.count) })
+	sorting.SortStableFunc(f.reasons, func(a, b reasonCount) int { return cmp.Compare(b.count, a.count) })
 	var parts []string
 	for _, r := range f.reasons {
 		parts = append(parts, fmt.Sprintf("%s: %d", r.reason, r.count))

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"slices"
 	"strings"
 
 	"barnabas/internal/base/posix"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/security/credentials/jaas"
 	"barnabas/internal/security/credentials/keystore"
 	"barnabas/internal/security/credentials/login"
@@ -42,7 +42,7 @@ func addFileLogin(props map[string]string) error {
 func JAASConfig(module jaas.Module) string {
 	escape := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`).Replace
 	text := module.Class + " required"
-	for _, name := range slices.Sorted(maps.Keys(module.Options)) {
+	for _, name := range sorting.Keys(module.Options) {
 		text += ` "` + escape(name) + `"="` + escape(module.Options[name]) + `"`
 	}
 	return text + ";"

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"barnabas/internal/base/sorting"
 )
 
 // Distinct returns the items without repetitions, in the order of their first occurrence.
@@ -42,7 +44,7 @@ func JoinAll[T any](items []T, separator string) string {
 }
 
 func SortedSet[T cmp.Ordered](items []T) []T {
-	return slices.Compact(slices.Sorted(slices.Values(items)))
+	return slices.Compact(sorting.Sorted(slices.Values(items)))
 }
 
 func WithoutIDs(ids, excluded []int32) []int32 {

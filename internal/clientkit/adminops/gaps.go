@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/offsetgap"
@@ -47,7 +47,7 @@ func ReadGaps(ctx context.Context, conn *adminconn.Conn, topics ...kmsg.Metadata
 	}
 	ctx, cancel := context.WithTimeout(ctx, gapsTimeout)
 	defer cancel()
-	texts, _ := DescribeGaps(ctx, conn.Any, slices.Sorted(maps.Keys(ids))) // A partial result is still right.
+	texts, _ := DescribeGaps(ctx, conn.Any, sorting.Keys(ids)) // A partial result is still right.
 	gaps := Gaps{}
 	for name, text := range texts {
 		gaps[name] = offsetgap.Decode(ids[name], text).Gaps

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/adminconn"
 )
 
@@ -32,7 +33,7 @@ func UnknownToCoordinators(ctx context.Context, admin *client.Admin, candidates 
 	for _, p := range candidates {
 		producerIDs = append(producerIDs, p.ProducerID)
 	}
-	slices.Sort(producerIDs)
+	sorting.Sort(producerIDs)
 	listed, err := admin.ListTransactions(ctx, client.TransactionFilter{ProducerIDs: slices.Compact(producerIDs)})
 	if err != nil {
 		return nil, &StepError{Step: "list transactions", Err: err}

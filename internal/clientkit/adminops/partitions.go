@@ -2,12 +2,12 @@ package adminops
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 )
 
 // ComparePartitions orders partitions by topic, and then by number.
@@ -17,7 +17,7 @@ func ComparePartitions(a, b client.TopicPartition) int {
 
 // SortedPartitions returns the keys of m in the order of ComparePartitions.
 func SortedPartitions[V any](m map[client.TopicPartition]V) []client.TopicPartition {
-	return slices.SortedFunc(maps.Keys(m), ComparePartitions)
+	return sorting.KeysFunc(m, ComparePartitions)
 }
 
 // Leaders holds the leader, or -1, of each partition that exists and that the user may describe.

@@ -12,6 +12,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/retry"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -129,7 +130,7 @@ func ListOffsets(ctx context.Context, admin *client.Admin, spec client.OffsetSpe
 	for _, p := range partitions {
 		topics = append(topics, p.Topic)
 	}
-	slices.Sort(topics)
+	sorting.Sort(topics)
 	offsets, restoring, err := cancelIfRestoring(ctx, admin, slices.Compact(topics), func(ctx context.Context) (map[client.TopicPartition]int64, error) {
 		return admin.ListOffsets(ctx, spec, partitions...)
 	})

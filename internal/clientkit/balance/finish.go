@@ -11,6 +11,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/retry"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/balance/plan"
 	"barnabas/internal/protocol/adminconn"
 )
@@ -114,7 +115,7 @@ func (r *Runner) ownReassignments(ctx context.Context, running reassignments) (o
 	for tp := range running {
 		topics = append(topics, tp.Topic)
 	}
-	slices.Sort(topics)
+	sorting.Sort(topics)
 	existing, err := r.readLists(ctx, slices.Compact(topics))
 	for tp := range existing.throttled() {
 		if _, ok := running[tp]; ok {

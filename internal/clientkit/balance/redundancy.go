@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/adminconn"
 )
 
@@ -69,7 +70,7 @@ func CheckRedundancy(ctx context.Context, admin *client.Admin, changes map[clien
 	if len(changes) == 0 {
 		return nil, nil
 	}
-	partitions := slices.SortedFunc(maps.Keys(changes), comparePartitions)
+	partitions := sorting.KeysFunc(changes, comparePartitions)
 	var topics []string
 	var resources []client.ConfigResource
 	for _, tp := range partitions {

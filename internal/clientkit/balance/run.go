@@ -13,6 +13,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/retry"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/balance/plan"
 	"barnabas/internal/protocol/adminconn"
 )
@@ -142,7 +143,7 @@ func topicsOf(moves []plan.Move) []string {
 	for i, m := range moves {
 		topics[i] = m.Topic
 	}
-	slices.Sort(topics)
+	sorting.Sort(topics)
 	return slices.Compact(topics)
 }
 
@@ -345,7 +346,7 @@ func (u *run) poll(ctx context.Context) error {
 	}
 	var ended []plan.Move
 	var moving []Partition
-	for _, tp := range slices.SortedFunc(maps.Keys(u.running), comparePartitions) {
+	for _, tp := range sorting.KeysFunc(u.running, comparePartitions) {
 		if r, ok := listed[tp]; ok {
 			moving = append(moving, Partition{TopicPartition: tp, Replicas: r.Replicas, Adding: r.Adding, Skipped: u.running[tp].Skipped})
 		} else {

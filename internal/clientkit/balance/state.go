@@ -14,6 +14,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/workers"
 	"barnabas/internal/clientkit/balance/plan"
 	"barnabas/internal/protocol/adminconn"
@@ -88,7 +89,7 @@ func ReadState(ctx context.Context, broker kmsg.Requestor, topics []string) (*St
 				Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR, Offline: p.OfflineReplicas})
 		}
 	}
-	slices.SortFunc(s.Partitions, func(a, b Partition) int { return comparePartitions(a.TopicPartition, b.TopicPartition) })
+	sorting.SortFunc(s.Partitions, func(a, b Partition) int { return comparePartitions(a.TopicPartition, b.TopicPartition) })
 	if topics != nil {
 		return s, nil
 	}
@@ -266,7 +267,7 @@ func (s *State) ReadLogDirs(ctx context.Context, nodes Nodes) {
 				}
 			}
 		}
-		slices.SortFunc(b.Dirs, func(x, y LogDir) int { return cmp.Compare(x.Path, y.Path) })
+		sorting.SortFunc(b.Dirs, func(x, y LogDir) int { return cmp.Compare(x.Path, y.Path) })
 	})
 }
 

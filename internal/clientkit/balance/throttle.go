@@ -16,6 +16,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/adminconn"
 )
 
@@ -250,7 +251,7 @@ func (r *Runner) setRates(ctx context.Context, brokers []int32, rate string) (fo
 			foreign = append(foreign, id)
 		}
 	})
-	slices.Sort(foreign)
+	sorting.Sort(foreign)
 	return foreign, failure
 }
 

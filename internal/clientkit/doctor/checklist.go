@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"net"
 	"path"
 	"slices"
 	"strconv"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/balance"
 	"barnabas/internal/config/protection"
 	"barnabas/internal/protocol/kafka"
@@ -66,7 +66,7 @@ func (e *exam) checkChecklist(context.Context) {
 
 // describeNodes returns what describe finds on each node whose settings were read, in the order of their ids.
 func (e *exam) describeNodes(describe func(id int32, n *node) []string) (found []string) {
-	for _, id := range slices.Sorted(maps.Keys(e.nodes)) {
+	for _, id := range sorting.Keys(e.nodes) {
 		if n := e.nodes[id]; len(n.settings) > 0 {
 			if texts := describe(id, n); len(texts) > 0 {
 				found = append(found, fmt.Sprintf("node %d: %s", id, strings.Join(texts, ", ")))
@@ -83,7 +83,7 @@ func (e *exam) judgeReplicationOfTopics() {
 		factors[p.Topic] = min(factor, cmp.Or(factors[p.Topic], factor))
 	}
 	var internal, two, lowMinISR, highMinISR []string
-	for _, topic := range slices.Sorted(maps.Keys(factors)) {
+	for _, topic := range sorting.Keys(factors) {
 		factor := factors[topic]
 		minISR, err := strconv.Atoi(e.topics[topic][minISRKey].Value)
 		switch {
@@ -121,7 +121,7 @@ func (e *exam) judgeReplicationDefaults() {
 				keys = append(keys, key)
 			}
 		}
-		for _, key := range slices.Sorted(slices.Values(keys)) {
+		for _, key := range sorting.Sorted(slices.Values(keys)) {
 			if factor, err := strconv.Atoi(n.settings[key].Value); err == nil && factor < recommendedReplicas {
 				texts = append(texts, fmt.Sprintf("%s=%d", key, factor))
 			}
@@ -133,7 +133,7 @@ func (e *exam) judgeReplicationDefaults() {
 
 func (e *exam) judgeUncleanElections() {
 	var unclean []string
-	for _, topic := range slices.Sorted(maps.Keys(e.topics)) {
+	for _, topic := range sorting.Keys(e.topics) {
 		if isTrue(e.topics[topic][uncleanKey].Value) {
 			unclean = append(unclean, topic)
 		}
@@ -159,7 +159,7 @@ func (e *exam) judgeAccess() {
 		"Outside a trusted network, bind "+adminListenerKey+" to 127.0.0.1, or set "+adminSecurityKey+".")
 
 	var unauthorized, autoCreating []string
-	for _, id := range slices.Sorted(maps.Keys(e.nodes)) {
+	for _, id := range sorting.Keys(e.nodes) {
 		n := e.nodes[id]
 		if authorizer, known := n.settings[authorizerKey]; known && authorizer.Value == "" {
 			unauthorized = append(unauthorized, fmt.Sprint("node ", id))

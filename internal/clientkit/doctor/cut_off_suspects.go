@@ -3,6 +3,7 @@ package doctor
 import (
 	"slices"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/balance"
 )
 
@@ -45,7 +46,7 @@ func (e *exam) cutOffSuspects(state *balance.State) []int32 {
 			suspects = append(suspects, d.follower)
 		}
 	}
-	slices.Sort(suspects)
+	sorting.Sort(suspects)
 	return slices.Compact(suspects)
 }
 

@@ -3,10 +3,10 @@ package doctor
 import (
 	"fmt"
 	"regexp"
-	"slices"
 	"strconv"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 )
 
 const (
@@ -36,8 +36,8 @@ func (e *exam) judgeDamage(id int32, samples map[string][]sample) {
 			others = append(others, text)
 		}
 	}
-	slices.Sort(sole)
-	slices.Sort(others)
+	sorting.Sort(sole)
+	sorting.Sort(others)
 	e.addList(Critical, sole, fmt.Sprintf("Node %d: Partitions with damaged records and no other replica to repair them from", id),
 		`Consumers fail at the damage. The node's ERROR "found damaged records" names the segment. To recover, `+giveUp)
 	unrepaired := fmt.Sprintf("Node %d: Replicas with damaged records that are not repaired yet", id)

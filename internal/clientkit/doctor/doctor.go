@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/workers"
 	"barnabas/internal/clientkit/balance"
 	"barnabas/internal/protocol/adminconn"
@@ -138,7 +139,7 @@ func Run(ctx context.Context, conn *adminconn.Conn, o Options) *Report {
 		e.report.Checks = append(e.report.Checks, c.name)
 		first := len(e.report.Findings)
 		c.run(ctx)
-		slices.SortStableFunc(e.report.Findings[first:], func(a, b Finding) int { return cmp.Compare(a.Problem, b.Problem) })
+		sorting.SortStableFunc(e.report.Findings[first:], func(a, b Finding) int { return cmp.Compare(a.Problem, b.Problem) })
 		if e.state == nil || e.split || ctx.Err() != nil {
 			break
 		}
@@ -146,7 +147,7 @@ func Run(ctx context.Context, conn *adminconn.Conn, o Options) *Report {
 	for _, client := range e.clients {
 		client.Close()
 	}
-	slices.SortStableFunc(e.report.Findings, func(a, b Finding) int { return b.Severity.rank() - a.Severity.rank() })
+	sorting.SortStableFunc(e.report.Findings, func(a, b Finding) int { return b.Severity.rank() - a.Severity.rank() })
 	return &e.report
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/base/posix"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/balance"
 	"barnabas/internal/config/protection"
 	"barnabas/internal/protocol/adminconn"
@@ -262,7 +263,7 @@ func (e *exam) checkEndpoints(ctx context.Context, endpoints []endpoint) {
 			}
 		}
 	})
-	slices.Sort(unreachable)
+	sorting.Sort(unreachable)
 	e.addList(Note, slices.DeleteFunc(unreachable, func(s string) bool { return s == "" }), "Listeners that this client does not use and cannot reach",
 		"That is right for an internal network. Otherwise check the node and its advertised.listeners; run doctor where the users of that listener run.")
 }

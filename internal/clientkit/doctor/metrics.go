@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"barnabas/internal/base/httpclient"
+	"barnabas/internal/base/sorting"
 )
 
 // metricRule makes a finding of each node that reports a value above 0.
@@ -95,7 +96,7 @@ func (e *exam) scrapeAll(ctx context.Context) {
 func (e *exam) checkMetrics(ctx context.Context) {
 	e.scrapeAll(ctx)
 	var failures []string
-	for _, id := range slices.Sorted(maps.Keys(e.scrapes)) {
+	for _, id := range sorting.Keys(e.scrapes) {
 		if err := e.scrapes[id].err; err != nil {
 			failures = append(failures, fmt.Sprintf("node %d: %v", id, err))
 		}

@@ -2,9 +2,10 @@ package doctor
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
+
+	"barnabas/internal/base/sorting"
 )
 
 // judgeRackLoss finds the racks whose failure would stop writes. After a broker has moved to the rack of
@@ -19,7 +20,7 @@ func (e *exam) judgeRackLoss() {
 		return
 	}
 	var found []string
-	for _, rack := range slices.Sorted(maps.Keys(brokers)) {
+	for _, rack := range sorting.Keys(brokers) {
 		if count := e.countDependentPartitions(brokers[rack]); count > 0 {
 			found = append(found, fmt.Sprintf("%s (brokers: %v, partitions: %d)", rack, brokers[rack], count))
 		}

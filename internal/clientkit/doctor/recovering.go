@@ -3,14 +3,13 @@ package doctor
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
 	"barnabas/internal/base/retry"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/balance"
 	"barnabas/internal/protocol/kafka"
 )
@@ -30,7 +29,7 @@ func (e *exam) checkRecoveringLeaders(ctx context.Context) {
 	}
 	var stuck []string
 	e.recovering = map[client.TopicPartition]bool{}
-	for _, id := range slices.Sorted(maps.Keys(byLeader)) {
+	for _, id := range sorting.Keys(byLeader) {
 		refused := refusedBy(ctx, e.nodes[id], byLeader[id])
 		if len(refused) == 0 {
 			continue

@@ -3,13 +3,13 @@ package doctor
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/balance"
 	"barnabas/internal/config/protection"
 	"barnabas/internal/protocol/adminconn"
@@ -39,7 +39,7 @@ func (n *node) hasRole(role string) bool {
 func (e *exam) judgeProtection(s protection.Setting) {
 	var wanted protection.Value
 	var wantedBy int32
-	ids := slices.Sorted(maps.Keys(e.nodes))
+	ids := sorting.Keys(e.nodes)
 	for _, id := range ids {
 		file, ok := s.Read(func(key string) string { return e.nodes[id].settings[key].File })
 		// Brokers may differ from each other on purpose, for example in their retention.

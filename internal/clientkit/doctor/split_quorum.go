@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/base/retry"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/balance"
 	"barnabas/internal/protocol/kafka"
 )
@@ -43,7 +44,7 @@ func (v quorumView) String() string {
 		}
 		voters = append(voters, text)
 	}
-	slices.Sort(voters)
+	sorting.Sort(voters)
 	return fmt.Sprintf("leader %d in epoch %d, voters %s", v.LeaderID, v.LeaderEpoch, strings.Join(voters, ", "))
 }
 
@@ -114,7 +115,7 @@ func (e *exam) compareQuorums(ctx context.Context, routes map[string]kmsg.Reques
 		return first
 	}
 	var examples []string
-	for _, quorum := range slices.Sorted(maps.Keys(groups)) {
+	for _, quorum := range sorting.Keys(groups) {
 		examples = append(examples, fmt.Sprintf("%s: %s", strings.Join(groups[quorum], ", "), quorum))
 	}
 	e.split = true
@@ -142,7 +143,7 @@ func describeQuorums(ctx context.Context, routes map[string]kmsg.Requestor) map[
 // groupByQuorum returns the sorted addresses at which each quorum was seen.
 func groupByQuorum(views map[string]quorumView) map[string][]string {
 	groups := map[string][]string{}
-	for _, address := range slices.Sorted(maps.Keys(views)) {
+	for _, address := range sorting.Keys(views) {
 		if quorum := views[address].String(); quorum != "" {
 			groups[quorum] = append(groups[quorum], address)
 		}

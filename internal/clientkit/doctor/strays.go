@@ -2,13 +2,12 @@ package doctor
 
 import (
 	"fmt"
-	"maps"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/balance"
 )
 
@@ -58,7 +57,7 @@ func (e *exam) judgeStrays(id int32, samples map[string][]sample) {
 	for _, s := range parseStrays(id, samples) {
 		found = append(found, fmt.Sprintf("%s (%s)", s.TopicPartition, s))
 	}
-	slices.Sort(found)
+	sorting.Sort(found)
 	e.addList(Warning, found, fmt.Sprintf("Node %d: Partitions with a stray directory, which is not served and can be the only copy of its records", id),
 		"barnabas dump-log --files 'DIRECTORY/*.log' shows its offsets. If the partition lacks its records, produce them again with barnabas restore-records, "+
 			"or keep their offsets with barnabas storage put-back, following "+strayProcedure+". Then, or if its topic was deleted on purpose, delete the directory.")
@@ -67,7 +66,7 @@ func (e *exam) judgeStrays(id int32, samples map[string][]sample) {
 // straysByNumber returns the strays of all nodes that were scraped, by partition number.
 func (e *exam) straysByNumber() map[int32][]stray {
 	byNumber := map[int32][]stray{}
-	for _, id := range slices.Sorted(maps.Keys(e.scrapes)) {
+	for _, id := range sorting.Keys(e.scrapes) {
 		for _, s := range parseStrays(id, e.scrapes[id].samples) {
 			byNumber[s.Partition] = append(byNumber[s.Partition], s)
 		}

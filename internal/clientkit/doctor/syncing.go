@@ -2,13 +2,13 @@ package doctor
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/balance"
 	"barnabas/internal/config/protection"
 	"barnabas/internal/protocol/kafka"
@@ -33,7 +33,7 @@ type topicSyncing struct {
 }
 
 func (e *exam) readTopicSyncing() (topics topicSyncing) {
-	for _, topic := range slices.Sorted(maps.Keys(e.topics)) {
+	for _, topic := range sorting.Keys(e.topics) {
 		setting, known := e.topics[topic][topicFlushKey]
 		switch {
 		case !known || topic == kafka.StandbyStateTopic:
@@ -56,7 +56,7 @@ func (e *exam) judgeSyncing() {
 	var syncedBrokers int
 	var unsyncedBrokers []string
 	steps := []string{"run " + protection.SetDefault(brokerFlushKey, "1")}
-	for _, id := range slices.Sorted(maps.Keys(e.nodes)) {
+	for _, id := range sorting.Keys(e.nodes) {
 		setting, known := e.nodes[id].settings[brokerFlushKey]
 		switch {
 		case !known || !e.nodes[id].hasRole(protection.Broker):
@@ -91,7 +91,7 @@ func (e *exam) judgeSyncing() {
 // judgeUnsyncedTopics reports what is left out where only topics, and no brokers, ask for syncs.
 func (e *exam) judgeUnsyncedTopics(topics topicSyncing, action string) {
 	var coordinators, others []string
-	for _, topic := range slices.Sorted(slices.Values(slices.Concat(topics.inheriting, topics.unsynced))) {
+	for _, topic := range sorting.Sorted(slices.Values(slices.Concat(topics.inheriting, topics.unsynced))) {
 		if kafka.IsInternalTopic(topic) {
 			coordinators = append(coordinators, topic)
 		} else {

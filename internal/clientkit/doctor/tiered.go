@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"barnabas/internal/base/sorting"
 )
 
 const (
@@ -34,7 +36,7 @@ func (e *exam) judgeTieredTopics() {
 			}
 		}
 	}
-	slices.Sort(misplaced)
+	sorting.Sort(misplaced)
 	e.addList(Critical, misplaced, "Replicas of tiered topics on brokers without tiered storage",
 		"Give those brokers "+tieringKey+"=true and the rsm.config keys of the other brokers, and restart them.")
 }
@@ -69,7 +71,7 @@ func (e *exam) judgeUnuploaded(id int32, samples map[string][]sample) {
 	if len(offsets) != 1 || len(ages) != 1 || offsets[0].value == 0 {
 		return
 	}
-	topics := slices.SortedStableFunc(slices.Values(samples[topicUnuploadedAgeMetric]), func(a, b sample) int { return cmp.Compare(b.value, a.value) })
+	topics := sorting.SortedStableFunc(slices.Values(samples[topicUnuploadedAgeMetric]), func(a, b sample) int { return cmp.Compare(b.value, a.value) })
 	var examples []string
 	for _, s := range topics {
 		if s.value > 0 {

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/balance"
 )
 
@@ -70,8 +71,8 @@ func (e *exam) checkTransactions(ctx context.Context) {
 			recent = append(recent, options)
 		}
 	}
-	slices.Sort(hanging)
-	slices.Sort(recent)
+	sorting.Sort(hanging)
+	sorting.Sort(recent)
 	const (
 		confirm = "Confirm with barnabas transactions --bootstrap-server HOST:PORT find-hanging --topic TOPIC"
 		abort   = "Then end each with barnabas transactions --bootstrap-server HOST:PORT abort and these options."

@@ -12,6 +12,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/protocol/adminconn"
 )
@@ -91,7 +92,7 @@ func (g StreamsGroup) partitionsOf(a kmsg.StreamsAssignment, leaders adminops.Le
 func TaskNames(tasks []kmsg.TaskIDs) []string {
 	names := []string{}
 	for _, t := range tasks {
-		for _, p := range slices.Sorted(slices.Values(t.Partitions)) {
+		for _, p := range sorting.Sorted(slices.Values(t.Partitions)) {
 			names = append(names, fmt.Sprintf("%s_%d", t.SubtopologyID, p))
 		}
 	}

@@ -2,12 +2,12 @@ package groupadmin
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/protocol/adminconn"
 )
@@ -70,9 +70,9 @@ func shareMembers(described []kmsg.ShareGroupDescribeResponseGroupMember) []Shar
 				member.Assignment = append(member.Assignment, client.TopicPartition{Topic: t.Topic, Partition: p})
 			}
 		}
-		slices.SortFunc(member.Assignment, adminops.ComparePartitions)
+		sorting.SortFunc(member.Assignment, adminops.ComparePartitions)
 		members = append(members, member)
 	}
-	slices.SortFunc(members, func(a, b ShareMember) int { return strings.Compare(a.ID, b.ID) })
+	sorting.SortFunc(members, func(a, b ShareMember) int { return strings.Compare(a.ID, b.ID) })
 	return members
 }

@@ -3,11 +3,11 @@ package groupadmin
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/protocol/kafka"
@@ -84,7 +84,7 @@ func shareOffsets(topics []kmsg.DescribeShareGroupOffsetsResponseGroupTopic) []S
 			offsets = append(offsets, offset)
 		}
 	}
-	slices.SortFunc(offsets, func(a, b ShareOffset) int { return adminops.ComparePartitions(a.Partition, b.Partition) })
+	sorting.SortFunc(offsets, func(a, b ShareOffset) int { return adminops.ComparePartitions(a.Partition, b.Partition) })
 	return offsets
 }
 

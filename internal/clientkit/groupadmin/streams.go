@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/protocol/adminconn"
 )
@@ -61,7 +62,7 @@ func (g StreamsGroup) InputTopics() []string {
 	for _, s := range g.subtopologies() {
 		topics = append(topics, s.SourceTopics...)
 	}
-	slices.Sort(topics)
+	sorting.Sort(topics)
 	return slices.Compact(topics)
 }
 

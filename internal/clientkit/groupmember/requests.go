@@ -5,14 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/classicgroup"
 )
 
@@ -44,7 +43,7 @@ func (m *Member) sync(ctx context.Context, joined *kmsg.JoinGroupResponse) (Assi
 		} else if err != nil {
 			return Assigned{}, fmt.Errorf("%w: %w", errAssign, err)
 		}
-		for _, id := range slices.Sorted(maps.Keys(assignments)) {
+		for _, id := range sorting.Keys(assignments) {
 			request.GroupAssignment = append(request.GroupAssignment, kmsg.SyncGroupRequestGroupAssignment{MemberID: id, MemberAssignment: assignments[id]})
 		}
 	}
@@ -63,7 +62,7 @@ func groupOf(joined *kmsg.JoinGroupResponse) Group {
 	for _, p := range joined.Members {
 		group.Members = append(group.Members, Peer{MemberID: p.MemberID, InstanceID: ptr.Value(p.InstanceID), Metadata: p.ProtocolMetadata})
 	}
-	slices.SortFunc(group.Members, func(a, b Peer) int { return cmp.Compare(a.MemberID, b.MemberID) })
+	sorting.SortFunc(group.Members, func(a, b Peer) int { return cmp.Compare(a.MemberID, b.MemberID) })
 	return group
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/protocol/kafka"
@@ -42,7 +43,7 @@ func (r *review) checkACLs(ctx context.Context, broker kmsg.Requestor) {
 				Principal: a.Principal, Host: a.Host, Operation: a.Operation, Permission: a.PermissionType})
 		}
 	}
-	slices.SortFunc(stored, acl.Compare)
+	sorting.SortFunc(stored, acl.Compare)
 	for _, a := range stored {
 		r.checkACL(a)
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"net"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/workers"
 	"barnabas/internal/clientkit/balance"
 	"barnabas/internal/protocol/adminconn"
@@ -128,7 +128,7 @@ func (r *review) readCluster(ctx context.Context) bool {
 		return false
 	}
 	r.readVoters(ctx)
-	slices.SortFunc(r.nodes, func(a, b *node) int { return int(a.id) - int(b.id) })
+	sorting.SortFunc(r.nodes, func(a, b *node) int { return int(a.id) - int(b.id) })
 	r.matchFiles()
 	return true
 }
@@ -263,7 +263,7 @@ func (r *review) matchFiles() {
 				Affected: []string{n.String()}, Action: "Repeat --migration with the server.properties of each."})
 		}
 	}
-	for _, id := range slices.Sorted(maps.Keys(unmatched)) {
+	for _, id := range sorting.Keys(unmatched) {
 		r.add(Finding{Severity: Unknown, Check: "file", Problem: "Files are for nodes that were not found in this cluster.",
 			Affected: []string{fmt.Sprintf("%s (node %d)", unmatched[id].name, id)}, Action: "Check the files and --bootstrap-server, and start every node."})
 	}
@@ -311,7 +311,7 @@ func (r *review) checkFeatures() {
 	for _, f := range kafka.Features() {
 		highest[f.Name] = f.Max()
 	}
-	for _, name := range slices.Sorted(maps.Keys(r.levels)) {
+	for _, name := range sorting.Keys(r.levels) {
 		switch level := r.levels[name]; {
 		case name == kafka.FeatureMetadataVersion && level < int16(kafka.MinMetadataVersion):
 			r.add(Finding{Severity: Blocker, Check: "features", Problem: fmt.Sprintf("metadata.version is at level %d, below %s.", level, kafka.MinMetadataVersion),

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/config"
 )
 
@@ -35,7 +36,7 @@ func (r *review) checkDynamicSettings() {
 		own := newDynamicLevel(brokerEntity(n.id), n.String(), n.layer(kmsg.ConfigSourceDynamicBrokerConfig))
 		shared := newDynamicLevel(defaultEntity(), "the cluster's default", n.layer(kmsg.ConfigSourceDynamicDefaultBrokerConfig))
 		for _, level := range []dynamicLevel{own, shared} {
-			for _, key := range slices.Sorted(maps.Keys(level.all)) {
+			for _, key := range sorting.Keys(level.all) {
 				r.checkDynamicKey(n, level, key)
 			}
 		}

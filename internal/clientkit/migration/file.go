@@ -16,6 +16,7 @@ import (
 	"sync"
 
 	"barnabas/internal/base/properties"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/config"
 )
 
@@ -103,7 +104,7 @@ func (f *file) load(server Server, environ []string) {
 			break
 		}
 	}
-	for _, key := range slices.Sorted(maps.Keys(f.values)) {
+	for _, key := range sorting.Keys(f.values) {
 		if f.isReference(key) && f.isUnresolved(key) {
 			f.unresolved = append(f.unresolved, key)
 		}
@@ -154,7 +155,7 @@ func findKey(refusal config.Refusal, values map[string]string, without []string)
 	text := refusal.Err.Error()
 	words := strings.FieldsFunc(text, func(c rune) bool { return strings.ContainsRune(" =:;,()", c) })
 	first := len(words)
-	for _, name := range slices.Sorted(maps.Keys(values)) {
+	for _, name := range sorting.Keys(values) {
 		k := config.NodeKey(name)
 		if k == nil || slices.Contains(without, name) || !appliesTo(refusal, strings.TrimSuffix(name, k.Name)) {
 			continue

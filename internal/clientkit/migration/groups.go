@@ -2,12 +2,12 @@ package migration
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/workers"
 	"barnabas/internal/protocol/kafka"
 )
@@ -38,7 +38,7 @@ func (r *review) checkGroups(ctx context.Context) {
 			continue
 		}
 		r.checkPreview(n, lists[i].Version)
-		slices.SortFunc(lists[i].Groups, func(a, b kmsg.ListGroupsResponseGroup) int { return strings.Compare(a.Group, b.Group) })
+		sorting.SortFunc(lists[i].Groups, func(a, b kmsg.ListGroupsResponseGroup) int { return strings.Compare(a.Group, b.Group) })
 		for _, g := range lists[i].Groups {
 			r.checkGroup(g)
 		}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/balance"
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/adminconn"
@@ -124,7 +125,7 @@ func Run(ctx context.Context, conn *adminconn.Conn, o Options) (*Report, error) 
 
 func (r *review) report() *Report {
 	report := &Report{Status: OK, Nodes: []Node{}, Findings: append([]Finding{}, r.findings...)}
-	slices.SortStableFunc(report.Findings, func(a, b Finding) int {
+	sorting.SortStableFunc(report.Findings, func(a, b Finding) int {
 		return cmp.Compare(slices.Index(Severities(), a.Severity), slices.Index(Severities(), b.Severity))
 	})
 	if len(report.Findings) > 0 {

@@ -2,13 +2,13 @@ package migration
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/config"
 )
 
@@ -47,7 +47,7 @@ func (r *review) checkRunningSettings() {
 // compareWithFile finds settings that a node got from elsewhere, or before its file was changed.
 func (r *review) compareWithFile(n *node) {
 	static := n.layer(kmsg.ConfigSourceStaticBrokerConfig)
-	for _, name := range slices.Sorted(maps.Keys(static)) {
+	for _, name := range sorting.Keys(static) {
 		k := config.NodeKey(name)
 		if k == nil || (k.Status != config.Honoured && !k.Status.Refused()) || k.Name == "node.id" || k.Name == "broker.id" || n.file.isReference(name) {
 			continue

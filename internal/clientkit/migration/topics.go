@@ -3,7 +3,6 @@ package migration
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/adminconn"
 )
@@ -76,7 +76,7 @@ func (r *review) checkHiddenTopics(ctx context.Context) {
 
 func (r *review) checkTopic(topic string, overrides, inForce map[string]string) {
 	e := topicEntity(topic)
-	for _, name := range slices.Sorted(maps.Keys(overrides)) {
+	for _, name := range sorting.Keys(overrides) {
 		value := overrides[name]
 		switch k := config.TopicKeys().Lookup(name); {
 		case name == differenceKey && value != "":

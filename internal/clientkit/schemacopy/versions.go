@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/workers"
 	"barnabas/internal/formats/registryclient"
 	"barnabas/internal/formats/schemas"
@@ -66,7 +67,7 @@ type inventory struct {
 // sorted returns the versions by subject, the last version first. A registry drops a soft-deleted
 // version when it gets a later one with the same id, so this is the order that keeps both.
 func (inv *inventory) sorted() []*version {
-	return slices.SortedFunc(maps.Values(inv.versions), func(a, b *version) int {
+	return sorting.SortedFunc(maps.Values(inv.versions), func(a, b *version) int {
 		return cmp.Or(cmp.Compare(a.Subject, b.Subject), cmp.Compare(b.Version, a.Version))
 	})
 }
@@ -105,7 +106,7 @@ func readInventory(ctx context.Context, c *registryclient.Client) (*inventory, e
 	return inv, nil
 }
 
-func distinct(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
+func distinct(names []string) []string { return slices.Compact(sorting.Sorted(slices.Values(names))) }
 
 // listSubjects returns the subjects, also the soft-deleted ones, and the scopes of the contexts.
 func listSubjects(ctx context.Context, c *registryclient.Client) (subjects, contexts []string, err error) {

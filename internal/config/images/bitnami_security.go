@@ -1,10 +1,11 @@
 package images
 
 import (
-	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"barnabas/internal/base/sorting"
 )
 
 // listenerVariables are Bitnami's variables whose keys depend on the node's listeners.
@@ -77,7 +78,7 @@ func (r *bitnamiSecurity) take(name string) variable {
 }
 
 func (r *bitnamiSecurity) warnOfUnused() {
-	for _, name := range slices.Sorted(maps.Keys(r.given)) {
+	for _, name := range sorting.Keys(r.given) {
 		why := "no listener needs it"
 		switch {
 		case r.used[name]:

@@ -2,10 +2,10 @@ package images
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/config/source"
 )
 
@@ -145,7 +145,7 @@ func (r *bitnamiSecurity) addClientAuth(l Listener, byBitnami bool) {
 // probably misspelled.
 func (r *bitnamiSecurity) refuseUnknownListeners() {
 	names := slices.Concat(r.set.ListenerNames("listeners"), r.set.ListenerNames("listener.security.protocol.map"))
-	for _, name := range slices.Sorted(maps.Keys(r.given)) {
+	for _, name := range sorting.Keys(r.given) {
 		v := r.given[name]
 		switch listener := clientAuthListener(name); {
 		case listener == "" && name != clientAuthVariable:

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/config/source"
 )
 
@@ -51,7 +52,7 @@ func (c *Container) formattedDirs() (dirs []string) {
 			dirs = append(dirs, findFormatted(c.path(m.point))...)
 		}
 	}
-	slices.Sort(dirs)
+	sorting.Sort(dirs)
 	return slices.Compact(dirs)
 }
 

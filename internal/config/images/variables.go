@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/textfile"
 	"barnabas/internal/config/source"
 )
@@ -127,5 +128,5 @@ func (e environment) anySet(names ...string) bool {
 // byStrength returns the variables so that one with a stronger prefix comes later.
 func (e environment) byStrength() []variable {
 	strength := func(v variable) int { return slices.Index([]string{bitnamiPrefix, kafkaPrefix, ownPrefix}, v.prefix()) }
-	return slices.SortedStableFunc(slices.Values(e), func(a, b variable) int { return strength(a) - strength(b) })
+	return sorting.SortedStableFunc(slices.Values(e), func(a, b variable) int { return strength(a) - strength(b) })
 }

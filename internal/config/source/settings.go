@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
 
 	"barnabas/internal/base/properties"
 	"barnabas/internal/base/provider"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/textfile"
 )
 
@@ -90,7 +90,7 @@ func (s Settings) Values() map[string]string {
 
 // Names returns the sorted keys.
 func (s Settings) Names() []string {
-	return slices.Sorted(maps.Keys(s))
+	return sorting.Keys(s)
 }
 
 // ReadFile adds the properties of a file, if there is one, and returns its bytes. The

@@ -3,10 +3,9 @@
 package secrets
 
 import (
-	"maps"
-	"slices"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/httpd"
 )
 
@@ -42,7 +41,7 @@ func Mask(config map[string]string, secret func(key string) bool) map[string]str
 func Restore(next, stored map[string]string, secrets func(config map[string]string) func(key string) bool) error {
 	shown := Mask(stored, secrets(stored))
 	isSecret := secrets(next)
-	keys := slices.Sorted(maps.Keys(next))
+	keys := sorting.Keys(next)
 	for _, key := range keys {
 		switch {
 		case next[key] != Hidden:

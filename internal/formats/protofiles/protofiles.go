@@ -20,6 +20,7 @@ import (
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/formats/schemas/protobuf"
 )
 
@@ -81,7 +82,7 @@ func Compile(files []File) (*Set, error) {
 	if len(set.Messages) == 0 {
 		return nil, errors.New("the files declare no message")
 	}
-	slices.Sort(set.Messages)
+	sorting.Sort(set.Messages)
 	return set, nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/formats/schemas"
 )
 
@@ -42,7 +43,7 @@ func (c *Client) Get(ctx context.Context, path string, response any) error {
 // Subjects returns the sorted names of the subjects.
 func (c *Client) Subjects(ctx context.Context) (names []string, err error) {
 	err = c.Get(ctx, "/subjects", &names)
-	slices.Sort(names)
+	sorting.Sort(names)
 	return names, err
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"barnabas/internal/base/immut"
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/kraft/controller/placement"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/kraft/metadata/metarec"
@@ -46,7 +47,7 @@ func (a *active) checkAssignment(ids []kafka.BrokerID, replicas int) *refusal {
 	if len(ids) == 0 {
 		return refuse(code, "The manual partition assignment includes an empty replica list.")
 	}
-	sorted := slices.Sorted(slices.Values(ids))
+	sorted := sorting.Sorted(slices.Values(ids))
 	for i, id := range sorted {
 		b := a.image.Cluster.Broker(id)
 		switch {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"barnabas/internal/base/immut"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/config"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/kraft/metadata/metarec"
@@ -219,7 +220,7 @@ func (a *active) configChangeRecords(resource image.ConfigResource, existing, wa
 			named = append(named, name)
 		}
 	}
-	slices.Sort(named)
+	sorting.Sort(named)
 	var records []metarec.Message
 	minISR := false
 	for _, name := range slices.Compact(named) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"barnabas/internal/base/progress"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/kraft/controller/heartbeat"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/kraft/metadata/metarec"
@@ -156,7 +157,7 @@ func (a *active) replacedHolders(records []metarec.Message) []kafka.BrokerID {
 			leaders[b.ID] = true
 		}
 	}
-	return slices.Sorted(maps.Keys(leaders))
+	return sorting.Keys(leaders)
 }
 
 // postpone asks the leaders that a planned decision replaces to hand over. It reports whether the operation now

@@ -3,11 +3,11 @@ package controller
 import (
 	"fmt"
 	"maps"
-	"slices"
 	"strconv"
 	"strings"
 
 	"barnabas/internal/base/immut"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/config"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
@@ -180,5 +180,5 @@ func (a *active) checkMetadataRetention(resource image.ConfigResource, wanted ma
 }
 
 func joinKeys(set map[string]bool) string {
-	return strings.Join(slices.Sorted(maps.Keys(set)), " and ")
+	return strings.Join(sorting.Keys(set), " and ")
 }

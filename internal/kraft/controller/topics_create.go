@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/protocol/kafka"
@@ -244,7 +245,7 @@ const maxConfigValue = 32767
 // makes who is eligible to lead uncertain, also where nobody can be yet.
 func (a *active) configRecords(topic string, configs map[string]string) (records []metarec.Message) {
 	clear := false
-	for _, name := range slices.Sorted(maps.Keys(configs)) {
+	for _, name := range sorting.Keys(configs) {
 		value := configs[name]
 		records = append(records, &metarec.ConfigRecord{ResourceType: int8(image.TopicResource), ResourceName: topic, Name: name, Value: &value})
 		clear = clear || name == minInsyncReplicas

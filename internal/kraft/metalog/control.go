@@ -3,8 +3,8 @@ package metalog
 import (
 	"errors"
 	"fmt"
-	"slices"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/kraft/raft"
 	"barnabas/internal/protocol/kafka"
@@ -69,6 +69,6 @@ func voterSet(m *metarec.VotersRecord) (raft.VoterSet, error) {
 		}
 		set = append(set, v)
 	}
-	slices.SortFunc(set, func(a, b raft.Voter) int { return int(a.ID) - int(b.ID) })
+	sorting.SortFunc(set, func(a, b raft.Voter) int { return int(a.ID) - int(b.ID) })
 	return set, nil
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/kraft/raft"
@@ -140,7 +141,7 @@ func (o *FormatOptions) tell(s FormatStep) {
 // dirs are all directories, sorted, each once.
 func (o *FormatOptions) dirs() []string {
 	dirs := append([]string{o.MetadataDir}, o.LogDirs...)
-	slices.Sort(dirs)
+	sorting.Sort(dirs)
 	return slices.Compact(dirs)
 }
 

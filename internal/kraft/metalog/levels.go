@@ -3,10 +3,10 @@ package metalog
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/kraft/raft"
 	"barnabas/internal/protocol/kafka"
@@ -53,7 +53,7 @@ func ResolveLevels(a Ask) (l Levels, kraftVersion int16, err error) {
 	}
 	l = ServedLevels(mv)
 	known := kafka.Features()
-	for _, name := range slices.Sorted(maps.Keys(a.Features)) {
+	for _, name := range sorting.Keys(a.Features) {
 		if name == kafka.FeatureMetadataVersion {
 			continue
 		}
@@ -81,7 +81,7 @@ func featureNames(features []kafka.Feature) string {
 	for i, f := range features {
 		names[i] = f.Name
 	}
-	slices.Sort(names)
+	sorting.Sort(names)
 	return strings.Join(names, ", ")
 }
 
@@ -129,7 +129,7 @@ func (l Levels) Records() []*metarec.FeatureLevelRecord {
 		return r
 	}
 	out := []*metarec.FeatureLevelRecord{record(kafka.FeatureMetadataVersion, int16(l.MetadataVersion))}
-	for _, name := range slices.Sorted(maps.Keys(l.Features)) {
+	for _, name := range sorting.Keys(l.Features) {
 		if l.Features[name] > 0 {
 			out = append(out, record(name, l.Features[name]))
 		}

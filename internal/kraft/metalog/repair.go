@@ -4,10 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"path/filepath"
-	"slices"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/protocol/kafka"
 )
@@ -38,7 +37,7 @@ func (l *Log) repair(p *scrubPass) error {
 		l.opts.Loop.LogLimited(slog.LevelError, "a file of the metadata log cannot be checked or repaired", "", "error", err)
 	}
 	roll := false
-	for _, path := range slices.Sorted(maps.Keys(p.found)) {
+	for _, path := range sorting.Keys(p.found) {
 		d := p.found[path]
 		if _, known := l.damaged[path]; !known {
 			l.opts.Logger.Error("a file of the metadata log is damaged; it is replaced with a snapshot of the metadata in memory", "file", path, "reason", d.reason)
@@ -83,7 +82,7 @@ func (l *Log) purge() error {
 		return err
 	}
 	first := l.segments.Snapshot().SegmentBase(latest.EndOffset)
-	for _, path := range slices.Sorted(maps.Keys(l.damaged)) {
+	for _, path := range sorting.Keys(l.damaged) {
 		if d := l.damaged[path]; d.snapshot != nil || d.segment < first {
 			l.resolve(path, fmt.Sprintf("%s; replaced with snapshot %s", d.reason, latest))
 		}

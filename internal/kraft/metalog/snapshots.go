@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/protocol/kafka"
@@ -41,7 +42,7 @@ func scanSnapshots(fsys vfs.FS, dir string) (*snapshotSet, error) {
 			s.ids = append(s.ids, id)
 		}
 	}
-	slices.SortFunc(s.ids, SnapshotID.Compare)
+	sorting.SortFunc(s.ids, SnapshotID.Compare)
 	return s, nil
 }
 

@@ -3,6 +3,7 @@ package quorum
 import (
 	"slices"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/config"
 	"barnabas/internal/kraft/raft"
 )
@@ -49,6 +50,6 @@ func StaticVoters(q config.Quorum, listener string) raft.VoterSet {
 			MaxKRaftVersion: raft.KRaftVersion0,
 		})
 	}
-	slices.SortFunc(set, func(a, b raft.Voter) int { return int(a.ID) - int(b.ID) })
+	sorting.SortFunc(set, func(a, b raft.Voter) int { return int(a.ID) - int(b.ID) })
 	return set
 }

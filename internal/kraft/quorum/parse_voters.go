@@ -2,11 +2,11 @@ package quorum
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
 	"barnabas/internal/base/settings"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/kraft/raft"
 	"barnabas/internal/protocol/kafka"
 )
@@ -29,7 +29,7 @@ func ParseVoters(text, listener string) (raft.VoterSet, error) {
 	if len(set) == 0 {
 		return nil, fmt.Errorf("No voters given.") //nolint:staticcheck // Apache Kafka's wording
 	}
-	slices.SortFunc(set, func(a, b raft.Voter) int { return int(a.ID) - int(b.ID) })
+	sorting.SortFunc(set, func(a, b raft.Voter) int { return int(a.ID) - int(b.ID) })
 	return set, nil
 }
 

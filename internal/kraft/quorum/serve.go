@@ -3,11 +3,11 @@ package quorum
 import (
 	"fmt"
 	"log/slog"
-	"maps"
 	"math"
 	"slices"
 	"time"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/kraft/metalog"
 	"barnabas/internal/kraft/raft"
 	"barnabas/internal/protocol/kafka"
@@ -215,7 +215,7 @@ func (q *Quorum) refuseWaiting() {
 	q.requests = nil
 	q.inbox = nil
 	q.mu.Unlock()
-	for _, token := range slices.Sorted(maps.Keys(q.changes)) {
+	for _, token := range sorting.Keys(q.changes) {
 		waiting = append(waiting, q.changes[token])
 	}
 	q.held = nil

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -338,7 +339,7 @@ func (m *Machine) Describe(now time.Time) (voters, observers []Progress) {
 	for _, p := range m.lead.observers {
 		observers = append(observers, p.Progress)
 	}
-	slices.SortFunc(observers, func(a, b Progress) int {
+	sorting.SortFunc(observers, func(a, b Progress) int {
 		return cmp.Or(cmp.Compare(a.ID, b.ID), slices.Compare(a.Directory[:], b.Directory[:]))
 	})
 	return voters, observers

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -45,7 +46,7 @@ func (m *Machine) announceEnd(now time.Time) {
 // successors lists the other voters, the longest log first.
 func (m *Machine) successors() []ReplicaKey {
 	voters := slices.Clone(m.lead.voters)
-	slices.SortStableFunc(voters, func(a, b *replica) int { return cmp.Compare(b.End, a.End) })
+	sorting.SortStableFunc(voters, func(a, b *replica) int { return cmp.Compare(b.End, a.End) })
 	var out []ReplicaKey
 	for _, p := range voters {
 		if p.ID != m.cfg.Self.ID {

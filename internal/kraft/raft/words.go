@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -117,7 +118,7 @@ func (s VoterSet) Contains(key ReplicaKey) bool {
 // With returns a set that has v, in place of the voter with its id if there is one.
 func (s VoterSet) With(v Voter) VoterSet {
 	out := append(s.Without(v.ID), v)
-	slices.SortFunc(out, func(a, b Voter) int { return cmp.Compare(a.ID, b.ID) })
+	sorting.SortFunc(out, func(a, b Voter) int { return cmp.Compare(a.ID, b.ID) })
 	return out
 }
 

@@ -1,9 +1,7 @@
 package api
 
 import (
-	"maps"
-	"slices"
-
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -24,7 +22,7 @@ func (b *Broker) alterReplicaLogDirs(c *call) {
 		}
 	}
 	authorized := c.mayCluster(kmsg.ACLOperationAlter)
-	for _, tp := range slices.SortedFunc(maps.Keys(paths), kafka.TopicPartition.Compare) {
+	for _, tp := range sorting.KeysFunc(paths, kafka.TopicPartition.Compare) {
 		code := kafka.ErrClusterAuthorizationFailed
 		if authorized {
 			code = b.Replicas.AlterReplicaLogDir(tp, paths[tp])

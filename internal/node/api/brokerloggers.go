@@ -2,12 +2,11 @@ package api
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 
 	"barnabas/internal/base/loglevel"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/config"
 	"barnabas/internal/kraft/controller"
 	"barnabas/internal/protocol/kafka"
@@ -28,7 +27,7 @@ func (o *Options) loggerEntries(name string) ([]config.Entry, kafka.ErrorCode, s
 	}
 	levels := o.Loggers.Levels()
 	out := make([]config.Entry, 0, len(levels))
-	for _, logger := range slices.Sorted(maps.Keys(levels)) {
+	for _, logger := range sorting.Keys(levels) {
 		level := levels[logger]
 		out = append(out, config.Entry{Name: logger, Value: &level, Source: config.SourceLogger})
 	}

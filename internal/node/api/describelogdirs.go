@@ -1,8 +1,7 @@
 package api
 
 import (
-	"slices"
-
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/broker/replica"
 	"barnabas/internal/protocol/kafka"
 
@@ -45,7 +44,7 @@ func logDir(d replica.LogDir) kmsg.DescribeLogDirsResponseDir {
 	out := kmsg.NewDescribeLogDirsResponseDir()
 	out.Dir, out.ErrorCode, out.IsCordoned = d.Path, int16(d.Code), d.Cordoned
 	out.TotalBytes, out.UsableBytes = d.Total, d.Usable
-	slices.SortFunc(d.Replicas, func(a, b replica.LogDirReplica) int { return a.TopicPartition.Compare(b.TopicPartition) })
+	sorting.SortFunc(d.Replicas, func(a, b replica.LogDirReplica) int { return a.TopicPartition.Compare(b.TopicPartition) })
 	for _, r := range d.Replicas {
 		if n := len(out.Topics); n == 0 || out.Topics[n-1].Topic != r.Topic {
 			t := kmsg.NewDescribeLogDirsResponseDirTopic()

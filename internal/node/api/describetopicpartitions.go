@@ -3,6 +3,7 @@ package api
 import (
 	"slices"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
 
@@ -75,7 +76,7 @@ func (p *partitionPager) names(req *kmsg.DescribeTopicPartitionsRequest, from st
 				names = append(names, t.Topic)
 			}
 		}
-		slices.Sort(names)
+		sorting.Sort(names)
 		for _, n := range slices.Compact(names) {
 			if !yield(n) {
 				return

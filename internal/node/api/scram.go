@@ -1,10 +1,10 @@
 package api
 
 import (
-	"maps"
 	"slices"
 
 	"barnabas/internal/base/immut"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/security/scram"
@@ -31,7 +31,7 @@ func refuseScramUsers(req *kmsg.AlterUserSCRAMCredentialsRequest, out *kmsg.Alte
 	for _, u := range req.Upsertions {
 		users = append(users, u.Name)
 	}
-	slices.Sort(users)
+	sorting.Sort(users)
 	for _, user := range slices.Compact(users) {
 		out.Results = append(out.Results, kmsg.AlterUserSCRAMCredentialsResponseResult{User: user, ErrorCode: int16(code), ErrorMessage: text})
 	}
@@ -62,7 +62,7 @@ func (o *Options) describeUserScramCredentials(c *call) {
 		}
 	}
 	resp.ErrorMessage = new("")
-	for _, user := range slices.Sorted(maps.Keys(named)) {
+	for _, user := range sorting.Keys(named) {
 		row := kmsg.DescribeUserSCRAMCredentialsResponseResult{User: user, ErrorMessage: resp.ErrorMessage}
 		for _, h := range []scram.Hash{scram.SHA256, scram.SHA512} {
 			if r, ok := immut.Get(img.SCRAM, image.SCRAMKey{Mechanism: int8(h), User: user}); ok && named[user] == 1 {

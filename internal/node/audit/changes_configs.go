@@ -2,10 +2,10 @@ package audit
 
 import (
 	"cmp"
-	"slices"
 	"strconv"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/kafka"
 
@@ -115,7 +115,7 @@ func alterConfigs(req *kmsg.IncrementalAlterConfigsRequest, resp *kmsg.Increment
 
 // quotaResource names an entity by its sorted parts, such as QUOTA:client-id=app,user=<default>.
 func quotaResource(parts []string) string {
-	slices.Sort(parts)
+	sorting.Sort(parts)
 	return "QUOTA:" + strings.Join(parts, ",")
 }
 

@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/config"
 	"barnabas/internal/kraft/metalog"
@@ -177,7 +178,7 @@ func otherControllers(o Options) []string {
 	for _, server := range o.Config.Quorum.BootstrapServers {
 		addresses = append(addresses, server.String())
 	}
-	slices.Sort(addresses)
+	sorting.Sort(addresses)
 	return slices.DeleteFunc(slices.Compact(addresses), func(address string) bool { return address == own })
 }
 

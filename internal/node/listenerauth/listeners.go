@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/config"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/node/network"
@@ -242,7 +243,7 @@ func (l *securedListener) changedKey(a, b *config.Broker, selected func(key stri
 	for _, mechanism := range mechanisms {
 		before := a.SecuritySettings(l.Secured, mechanism)
 		after := b.SecuritySettings(l.Secured, mechanism)
-		for _, key := range slices.Concat(slices.Sorted(maps.Keys(after)), slices.Sorted(maps.Keys(before))) {
+		for _, key := range slices.Concat(sorting.Keys(after), sorting.Keys(before)) {
 			tls := strings.HasPrefix(key, "ssl.")
 			applies := (l.SASL() && !tls) || (l.TLS() && tls)
 			if applies && selected(key) && before[key] != after[key] {

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -84,7 +85,7 @@ func subscribe(resources []Resource, c *Client) Subscription {
 		s.ID = noSubscriptionID
 		return s
 	}
-	slices.Sort(s.Metrics)
+	sorting.Sort(s.Metrics)
 	s.Metrics = slices.Compact(s.Metrics)
 	if slices.Contains(s.Metrics, allMetrics) {
 		s.Metrics = []string{allMetrics}

@@ -13,6 +13,7 @@ import (
 	"math"
 	"slices"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -83,7 +84,7 @@ func (p Partition) Back(end kafka.Offset, count int64) kafka.Offset {
 // With returns the gaps and a further one, which may be empty, or touch or overlap others.
 func (p Partition) With(added Range) (merged Partition) {
 	all := append(slices.Clone(p), added)
-	slices.SortFunc(all, func(a, b Range) int { return cmp.Compare(a.First, b.First) })
+	sorting.SortFunc(all, func(a, b Range) int { return cmp.Compare(a.First, b.First) })
 	for _, gap := range all {
 		switch last := len(merged) - 1; {
 		case gap.End <= gap.First:

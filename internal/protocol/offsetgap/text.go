@@ -3,10 +3,10 @@ package offsetgap
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -41,7 +41,7 @@ func (r Restore) Encode(id kafka.UUID) string {
 	if len(entries) == 0 {
 		return ""
 	}
-	slices.SortFunc(entries, func(a, b entry) int {
+	sorting.SortFunc(entries, func(a, b entry) int {
 		return cmp.Or(cmp.Compare(b.length(), a.length()), cmp.Compare(a.partition, b.partition), cmp.Compare(a.First, b.First))
 	})
 	text := []byte(prefix(id) + r.Source.String())

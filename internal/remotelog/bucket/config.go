@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"barnabas/internal/base/provider"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/objectstore"
 )
 
@@ -124,7 +125,7 @@ func (p *parser) resolveReferences() {
 		p.refuse("config.providers", "is invalid: "+err.Error())
 		return
 	}
-	for _, key := range slices.Sorted(maps.Keys(p.unread)) {
+	for _, key := range sorting.Keys(p.unread) {
 		value, err := providers.Expand(p.unread[key])
 		if err != nil {
 			p.refuse(key, "cannot be resolved: "+err.Error())
@@ -279,7 +280,7 @@ func (p *parser) refuseFeatures() {
 }
 
 func (p *parser) reportUnread() {
-	for _, key := range slices.Sorted(maps.Keys(p.unread)) {
+	for _, key := range sorting.Keys(p.unread) {
 		switch {
 		case strings.HasPrefix(key, "storage.") && namesProtection(key):
 			p.refuse(key, "is not supported, and to ignore it could leave objects less protected")

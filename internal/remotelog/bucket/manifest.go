@@ -8,9 +8,9 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"slices"
 	"strconv"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/remotelog"
 )
@@ -106,7 +106,7 @@ func (e *epochsJSON) UnmarshalJSON(data []byte) error {
 	for epoch, start := range starts {
 		*e = append(*e, kafka.EpochStart{Epoch: epoch, Start: start})
 	}
-	slices.SortFunc(*e, func(a, b kafka.EpochStart) int { return cmp.Compare(a.Epoch, b.Epoch) })
+	sorting.SortFunc(*e, func(a, b kafka.EpochStart) int { return cmp.Compare(a.Epoch, b.Epoch) })
 	return nil
 }
 

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
-	"slices"
 	"strings"
 
 	"barnabas/internal/base/posix"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/objectstore"
 )
 
@@ -40,7 +40,7 @@ func ParseURL(text string, properties map[string]string) (c Config, warnings []s
 	}
 	all := map[string]string{}
 	maps.Copy(all, properties)
-	for _, key := range slices.Sorted(maps.Keys(keys)) {
+	for _, key := range sorting.Keys(keys) {
 		own := strings.TrimSpace(all[prefix+key])
 		if own != "" && key == azureEndpointKey {
 			continue // As for S3, the URL names the store and the key says where it is served.

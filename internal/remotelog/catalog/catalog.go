@@ -5,8 +5,8 @@ import (
 	"cmp"
 	"errors"
 	"maps"
-	"slices"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/remotelog"
 )
@@ -77,7 +77,7 @@ func (c *Catalog) Partitions() []kafka.TopicIDPartition {
 	for _, p := range c.partitions {
 		ids = append(ids, p.id)
 	}
-	slices.SortFunc(ids, func(a, b kafka.TopicIDPartition) int {
+	sorting.SortFunc(ids, func(a, b kafka.TopicIDPartition) int {
 		return cmp.Or(bytes.Compare(a.ID[:], b.ID[:]), cmp.Compare(a.Partition, b.Partition))
 	})
 	return ids
@@ -111,7 +111,7 @@ func (c *Catalog) AbandonedAt(id kafka.TopicIDPartition, segment kafka.UUID) (ka
 // All returns the segments of every history and in any state but DeleteFinished, ordered by offset.
 func (c *Catalog) All(id kafka.TopicIDPartition) []remotelog.Segment {
 	p := c.partition(id)
-	return p.segments(slices.SortedFunc(maps.Values(p.byID), compareEntries))
+	return p.segments(sorting.SortedFunc(maps.Values(p.byID), compareEntries))
 }
 
 // Amount is a number of segments and their size.
@@ -143,5 +143,5 @@ func (p *partition) segments(entries []*entry) []remotelog.Segment {
 }
 
 func (p *partition) sortedPending() []*entry {
-	return slices.SortedFunc(maps.Values(p.pending), compareEntries)
+	return sorting.SortedFunc(maps.Values(p.pending), compareEntries)
 }

@@ -3,9 +3,9 @@ package reader
 import (
 	"cmp"
 	"maps"
-	"slices"
 	"time"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/remotelog"
 )
 
@@ -60,7 +60,7 @@ func (r *Reader) Unreadable(h remotelog.History) []remotelog.Damage {
 			all = append(all, d.Damage)
 		}
 	}
-	slices.SortFunc(all, func(a, b remotelog.Damage) int {
+	sorting.SortFunc(all, func(a, b remotelog.Damage) int {
 		return cmp.Or(cmp.Compare(a.Start, b.Start), cmp.Compare(a.Last, b.Last))
 	})
 	return all

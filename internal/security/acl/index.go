@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"barnabas/internal/base/immut"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -142,6 +143,6 @@ func (x *Index) Find(f Filter) []Stored {
 			collect(e)
 		}
 	}
-	slices.SortFunc(found, func(a, b Stored) int { return Compare(a.ACL, b.ACL) })
+	sorting.SortFunc(found, func(a, b Stored) int { return Compare(a.ACL, b.ACL) })
 	return found
 }

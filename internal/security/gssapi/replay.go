@@ -3,9 +3,10 @@ package gssapi
 import (
 	"errors"
 	"maps"
-	"slices"
 	"sync"
 	"time"
+
+	"barnabas/internal/base/sorting"
 )
 
 const (
@@ -98,7 +99,7 @@ func (c *ReplayCache) halveLargest() {
 			largest = h
 		}
 	}
-	times := slices.Sorted(maps.Values(largest.times))
+	times := sorting.Sorted(maps.Values(largest.times))
 	largest.floor = max(largest.floor, c.forget(largest, times[(len(times)-1)/2]))
 }
 

@@ -6,11 +6,10 @@ package preset
 import (
 	"crypto/rand"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"time"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/security/credentials/ca"
 	"barnabas/internal/security/credentials/jaas"
 )
@@ -73,7 +72,7 @@ func HTTPClientSettings(trustStore, user, password string) map[string]string {
 // FormatProperties writes properties for people: sorted, and with no more escapes than necessary.
 func FormatProperties(values map[string]string) (text []byte) {
 	escape := strings.NewReplacer(`\`, `\\`, "\n", `\n`, "\r", `\r`)
-	for _, key := range slices.Sorted(maps.Keys(values)) {
+	for _, key := range sorting.Keys(values) {
 		text = fmt.Appendf(text, "%s=%s\n", key, escape.Replace(values[key]))
 	}
 	return text

@@ -3,12 +3,12 @@ package backupservice
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"time"
 
 	"barnabas/internal/backup"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/backup/status"
+	"barnabas/internal/base/sorting"
 )
 
 const (
@@ -64,7 +64,7 @@ func unprotectedTopics(current backup.Status) []status.Topic {
 	for name, exposure := range current.Unprotected {
 		topics = append(topics, status.Topic{Name: name, Offsets: exposure.Offsets, Oldest: exposure.Oldest.UTC()})
 	}
-	slices.SortFunc(topics, func(a, b status.Topic) int { return cmp.Or(a.Oldest.Compare(b.Oldest), cmp.Compare(a.Name, b.Name)) })
+	sorting.SortFunc(topics, func(a, b status.Topic) int { return cmp.Or(a.Oldest.Compare(b.Oldest), cmp.Compare(a.Name, b.Name)) })
 	return topics
 }
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/formats/registryclient"
 	"barnabas/internal/httpd"
 	"barnabas/internal/security/credentials/props"
@@ -140,7 +141,7 @@ func (shared sharedConfig) readClusters(s *httpd.Settings, names []string, metho
 		})
 	}
 	reportServers(clusters)
-	for _, key := range slices.Sorted(maps.Keys(s.Peek(""))) {
+	for _, key := range sorting.Keys(s.Peek("")) {
 		if misspelledReadOnly.MatchString(key) {
 			s.Refuse(key, "write read.only", "false")
 		}
@@ -151,14 +152,14 @@ func (shared sharedConfig) readClusters(s *httpd.Settings, names []string, metho
 		misplaced = append(misplaced, name+".")
 	}
 	for _, prefix := range misplaced {
-		for _, rest := range slices.Sorted(maps.Keys(s.Prefixed(prefix))) {
+		for _, rest := range sorting.Keys(s.Prefixed(prefix)) {
 			s.Fail(fmt.Errorf("%q must have the form cluster.NAME.KEY, with a NAME from clusters", prefix+rest))
 		}
 	}
 	// As defaults, these keys would send the credentials of one cluster to another.
 	for _, prefix := range []string{"bootstrap.servers", "client.", "schema.registry.", "connect.", "backup.", "standby.", "admin.listener.", "oidc."} {
 		own := s.Prefixed(prefix)
-		for _, rest := range slices.Sorted(maps.Keys(own)) {
+		for _, rest := range sorting.Keys(own) {
 			if own[rest] != "" {
 				s.Fail(fmt.Errorf("%q or its flag cannot be used together with clusters; set cluster.NAME.%s", prefix+rest, prefix+rest))
 			}

@@ -3,10 +3,10 @@ package console
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/console/backend"
 	"barnabas/internal/services/console/openid"
@@ -78,7 +78,7 @@ func requireOwnTokens(s *httpd.Settings, clients map[string]string) {
 		s.Fail(errors.New("authentication.method=OIDC needs client.security.protocol=SASL_SSL or SASL_PLAINTEXT; otherwise all users would be one principal in Kafka"))
 	}
 	clients["security.protocol"] = transport
-	for _, name := range slices.Sorted(maps.Keys(clients)) {
+	for _, name := range sorting.Keys(clients) {
 		if !strings.HasPrefix(name, "sasl.") {
 			continue
 		}
@@ -91,7 +91,7 @@ func requireOwnTokens(s *httpd.Settings, clients map[string]string) {
 
 // refuseOpenID refuses the keys oidc.*, since their operator believes that users sign in there.
 func refuseOpenID(s *httpd.Settings) {
-	for _, name := range slices.Sorted(maps.Keys(s.Peek("oidc."))) {
+	for _, name := range sorting.Keys(s.Peek("oidc.")) {
 		s.Refuse("oidc."+name, "it needs authentication.method=OIDC")
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/formats/schemas"
 	"barnabas/internal/formats/schemas/tags"
 	"barnabas/internal/httpd"
@@ -45,7 +46,7 @@ func (g *registry) listSchemas(r *httpd.Request) (any, error) {
 		for subject := range aliases {
 			versions = append(versions, s.Versions(subject, filterOf(r))...)
 		}
-		slices.SortFunc(versions, func(a, b *catalog.Version) int {
+		sorting.SortFunc(versions, func(a, b *catalog.Version) int {
 			return cmp.Or(cmp.Compare(a.Subject, b.Subject), cmp.Compare(a.Version, b.Version))
 		})
 		versions = slices.Compact(versions)
@@ -183,6 +184,6 @@ func (g *registry) listIDsOfGUID(r *httpd.Request) (any, error) {
 	for _, v := range g.latest(r).ByGUID(r.PathValue("guid")) {
 		ids = append(ids, contextID{Context: catalog.ContextOf(v.Subject), ID: v.ID})
 	}
-	slices.SortFunc(ids, func(a, b contextID) int { return cmp.Or(cmp.Compare(a.Context, b.Context), cmp.Compare(a.ID, b.ID)) })
+	sorting.SortFunc(ids, func(a, b contextID) int { return cmp.Or(cmp.Compare(a.Context, b.Context), cmp.Compare(a.ID, b.ID)) })
 	return slices.Compact(ids), nil
 }

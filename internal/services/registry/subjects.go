@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/formats/schemas/tags"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/registry/catalog"
@@ -150,7 +151,7 @@ func (g *registry) listReferrers(r *httpd.Request) (any, error) {
 	for _, referrer := range s.Referrers(v, filterOf(r)) {
 		ids = append(ids, referrer.ID)
 	}
-	slices.Sort(ids)
+	sorting.Sort(ids)
 	return page(r, slices.Compact(ids), same)
 }
 

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/security/preset"
 )
 
@@ -30,7 +31,7 @@ func ownUsers() []string {
 
 // people returns the administrator and the users of applications.
 func (l logins) people() []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(l)), func(user string) bool { return strings.HasPrefix(user, loginPrefix) })
+	return slices.DeleteFunc(sorting.Keys(l), func(user string) bool { return strings.HasPrefix(user, loginPrefix) })
 }
 
 // readGivenLogins returns the passwords in the user's Secret, or nil if it cannot be read. A key with a
@@ -47,7 +48,7 @@ func (k *keeper) readGivenLogins(ctx context.Context) (logins, error) {
 	}
 	// These characters need no escape in JAAS or in a properties file, and begin no reference to a provider.
 	valid := regexp.MustCompile(`^[!#%-\[\]-~]{1,256}$`)
-	for _, user := range slices.Sorted(maps.Keys(data)) {
+	for _, user := range sorting.Keys(data) {
 		password := strings.TrimRight(string(data[user]), "\r\n")
 		given[user] = ""
 		switch {

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"barnabas/internal/base/retry"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/httpd"
 	"barnabas/internal/security/credentials/keystore"
 )
@@ -107,8 +108,8 @@ func (k *keeper) readOutside(ctx context.Context) (outside, error) {
 			servers = append(servers, net.JoinHostPort(l.Host, strconv.Itoa(l.Port)))
 		}
 	}
-	o.hosts = slices.Compact(slices.Sorted(slices.Values(o.hosts)))
-	o.bootstrap = cmp.Or(k.outside.bootstrap, strings.Join(slices.Compact(slices.Sorted(slices.Values(servers))), ","))
+	o.hosts = slices.Compact(sorting.Sorted(slices.Values(o.hosts)))
+	o.bootstrap = cmp.Or(k.outside.bootstrap, strings.Join(slices.Compact(sorting.Sorted(slices.Values(servers))), ","))
 	if o.bootstrap == "" {
 		o.pending = errors.New("waiting for the outside addresses of the brokers")
 	}

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"slices"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/services/kubeapi"
 )
 
@@ -80,7 +81,7 @@ func (k *keeper) changeSecret(ctx context.Context, name string, edit func(entrie
 	if err := k.api.Send(ctx, http.MethodPatch, k.secretPath(name), patch, nil); err != nil {
 		return err
 	}
-	k.log.Info("changed a Secret", "secret", name, "keys", slices.Sorted(maps.Keys(changes)))
+	k.log.Info("changed a Secret", "secret", name, "keys", sorting.Keys(changes))
 	return nil
 }
 

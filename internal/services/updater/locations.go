@@ -3,8 +3,9 @@ package updater
 import (
 	"context"
 	"encoding/json"
-	"maps"
 	"slices"
+
+	"barnabas/internal/base/sorting"
 )
 
 const movedWarning = "the broker has moved to another rack, so replicas of a partition may share one. " +
@@ -40,7 +41,7 @@ func (u *updater) checkLocations(ctx context.Context, members []member) (problem
 		if m.outdated {
 			continue // its Services may be those of earlier values
 		}
-		for _, name := range slices.Sorted(maps.Keys(m.location.Services)) {
+		for _, name := range sorting.Keys(m.location.Services) {
 			advertised := m.location.Services[name]
 			assigned, err := u.api.getAssigned(ctx, name, u.serviceType)
 			if err != nil {

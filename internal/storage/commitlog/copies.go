@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"barnabas/internal/base/sorting"
 )
 
 // Copy is one of several directories that a node has of one replica.
@@ -31,7 +33,7 @@ func (c Copy) String() string {
 // was in use last, whose offsets clients have seen last: the assigned one, or else that with the latest
 // leader epoch and then the highest end.
 func ChooseCopy(copies []Copy) (keep Copy, complete bool) {
-	ranked := slices.SortedStableFunc(slices.Values(copies), func(a, b Copy) int {
+	ranked := sorting.SortedStableFunc(slices.Values(copies), func(a, b Copy) int {
 		switch {
 		case a.Assigned:
 			return -1

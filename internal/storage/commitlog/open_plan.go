@@ -4,9 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"slices"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
@@ -87,7 +87,7 @@ func (pl *planner) list() error {
 	return nil
 }
 
-func (pl *planner) sortedNames() []string { return slices.Sorted(maps.Keys(pl.names)) }
+func (pl *planner) sortedNames() []string { return sorting.Keys(pl.names) }
 
 // discard plans the removal of a file, and of a ".swap" file that is already listed under that name.
 func (pl *planner) discard(name string) {

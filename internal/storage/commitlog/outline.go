@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
@@ -37,7 +38,7 @@ func ReadOutline(env *Env, dir string, logStart kafka.Offset) (Outline, error) {
 	if len(o.bases) == 0 {
 		return o, nil
 	}
-	slices.Sort(o.bases)
+	sorting.Sort(o.bases)
 	o.End = o.bases[len(o.bases)-1]
 	for _, base := range slices.Backward(o.bases) {
 		err := o.scan(base, func(h record.Header) bool {

@@ -3,6 +3,7 @@ package logdir
 import (
 	"slices"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -21,7 +22,7 @@ func SortedEntries(offsets map[kafka.TopicPartition]kafka.Offset) Entries {
 	for tp, offset := range offsets {
 		entries = append(entries, Entry{Partition: tp, Offset: offset})
 	}
-	slices.SortFunc(entries, func(a, b Entry) int { return a.Partition.Compare(b.Partition) })
+	sorting.SortFunc(entries, func(a, b Entry) int { return a.Partition.Compare(b.Partition) })
 	return entries
 }
 

@@ -2,13 +2,12 @@ package logdir
 
 import (
 	"fmt"
-	"maps"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"time"
 
 	"barnabas/internal/base/properties"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/protocol/kafka"
 )
@@ -108,7 +107,7 @@ func VerifyMeta(metas map[string]Meta, clusterID string, node kafka.BrokerID) er
 	if len(metas) == 0 {
 		return fmt.Errorf("No readable meta.properties files found.")
 	}
-	dirs := slices.Sorted(maps.Keys(metas))
+	dirs := sorting.Keys(metas)
 	seen := map[kafka.UUID]string{}
 	for _, dir := range dirs {
 		m := metas[dir]

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/storage/commitlog"
 )
@@ -217,7 +218,7 @@ func (d *Dir) dueAt(job Job, now kafka.TimestampMs) []Replica {
 	d.mu.Lock()
 	due := d.agenda.take(job, now)
 	d.mu.Unlock()
-	slices.SortFunc(due, byPartition)
+	sorting.SortFunc(due, byPartition)
 	return due
 }
 

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"maps"
 	"path/filepath"
-	"slices"
 	"sync"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/storage/logdir"
@@ -121,7 +121,7 @@ func (c *committedBatches) keepOnly(replicas []Replica) {
 
 func (c *committedBatches) fileLocked() logdir.CommittedFile {
 	if c.order == nil {
-		c.order = slices.SortedFunc(maps.Keys(c.entries), kafka.TopicPartition.Compare)
+		c.order = sorting.KeysFunc(c.entries, kafka.TopicPartition.Compare)
 	}
 	file := logdir.CommittedFile{BrokerEpoch: c.closedIn, Entries: make([]logdir.Committed, len(c.order))}
 	for i, tp := range c.order {

@@ -12,6 +12,7 @@ import (
 
 	"barnabas/internal/base/chans"
 	"barnabas/internal/base/clock"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/kafka"
@@ -271,7 +272,7 @@ func (d *Dir) List() []Replica {
 	all := slices.Clone(d.agenda.replicas)
 	d.mu.Unlock()
 	all = slices.DeleteFunc(all, func(p Replica) bool { return p == nil })
-	slices.SortFunc(all, byPartition)
+	sorting.SortFunc(all, byPartition)
 	return all
 }
 

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/storage/commitlog"
 	"barnabas/internal/storage/logdir"
@@ -171,7 +172,7 @@ func (d *Dir) expireKept(now time.Time) error {
 		return err
 	}
 	// Of one truncation, the highest offsets go first, so that the rest has no hole.
-	slices.SortFunc(files, func(a, b keptFile) int {
+	sorting.SortFunc(files, func(a, b keptFile) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), a.Time.Compare(b.Time), cmp.Compare(b.First, a.First))
 	})
 	usage := keptUsage{files: len(files), total: total, usable: usable}

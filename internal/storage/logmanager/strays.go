@@ -3,12 +3,11 @@ package logmanager
 import (
 	"errors"
 	"io/fs"
-	"maps"
 	"path/filepath"
-	"slices"
 	"sync"
 	"time"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/storage/logdir"
 )
@@ -84,7 +83,7 @@ func (d *Dir) segmentBytes(folder string) (bytes int64, err error) {
 // forgetMissingStrays drops the strays that an operator has deleted or moved away.
 func (d *Dir) forgetMissingStrays(time.Time) error {
 	d.strays.mu.Lock()
-	names := slices.Sorted(maps.Keys(d.strays.byName))
+	names := sorting.Keys(d.strays.byName)
 	d.strays.mu.Unlock()
 	for _, name := range names {
 		if _, err := d.fs.Stat(filepath.Join(d.path, name)); errors.Is(err, fs.ErrNotExist) {

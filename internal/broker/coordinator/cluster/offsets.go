@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -42,7 +43,7 @@ func (v *View) listOffsets(ctx context.Context, partitions []kafka.TopicPartitio
 	var mu sync.Mutex // guards ends
 	ends := map[kafka.TopicPartition]kafka.Offset{}
 	queryEach(ctx, v, work, func(list []kafka.TopicPartition, do roundTrip) {
-		slices.SortFunc(list, kafka.TopicPartition.Compare)
+		sorting.SortFunc(list, kafka.TopicPartition.Compare)
 		for chunk := range slices.Chunk(slices.Compact(list), maxOffsetsPerRequest) {
 			resp, ok := do(listOffsetsRequest(chunk, timestamp)).(*kmsg.ListOffsetsResponse)
 			if !ok {

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"sync"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -71,7 +72,7 @@ func searchBroker(do roundTrip, probes []string, producers []kafka.ProducerID) (
 	for _, t := range listed.TransactionStates {
 		ids = append(ids, t.TransactionalID)
 	}
-	slices.Sort(ids)
+	sorting.Sort(ids)
 	found, stillLoaded := describe(do, slices.Compact(ids))
 	found = slices.DeleteFunc(found, func(d Description) bool { return !slices.Contains(producers, kafka.ProducerID(d.ProducerID)) })
 	return found, loaded && stillLoaded

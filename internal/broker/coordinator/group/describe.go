@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/broker/coordinator/streamsgroup"
 	"barnabas/internal/protocol/kafka"
 
@@ -63,7 +64,7 @@ func (c *Core) List(states, types []string) []kmsg.ListGroupsResponseGroup {
 		}
 		list = append(list, g)
 	}
-	slices.SortFunc(list, func(a, b kmsg.ListGroupsResponseGroup) int { return strings.Compare(a.Group, b.Group) })
+	sorting.SortFunc(list, func(a, b kmsg.ListGroupsResponseGroup) int { return strings.Compare(a.Group, b.Group) })
 	return list
 }
 

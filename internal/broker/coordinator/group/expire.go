@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"barnabas/internal/base/immut"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/protocol/kafka"
 )
@@ -154,7 +155,7 @@ func (c *Core) deleteOffsetsOfTopics() []machine.Decision {
 			}
 		}
 	}
-	slices.SortFunc(keys, compareKeys)
+	sorting.SortFunc(keys, compareKeys)
 	d := machine.Decision{Done: func(code kafka.ErrorCode) {
 		if code == kafka.ErrCoordinatorNotAvailable { // for example, too few replicas are in sync
 			c.deleteLate(c.latest.Add(deletionRetry), topics)

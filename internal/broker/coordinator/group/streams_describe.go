@@ -1,9 +1,9 @@
 package group
 
 import (
-	"slices"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/broker/coordinator/streamsgroup"
 	"barnabas/internal/broker/coordinator/streamsgroup/sticky"
 	"barnabas/internal/broker/coordinator/streamsgroup/topology"
@@ -74,7 +74,7 @@ func (c *Core) describeTopology(t *grouprec.StreamsGroupTopologyValue) *kmsg.Str
 			}
 			infos = append(infos, info)
 		}
-		slices.SortFunc(infos, func(a, b kmsg.TopicInfo) int { return strings.Compare(a.Topic, b.Topic) })
+		sorting.SortFunc(infos, func(a, b kmsg.TopicInfo) int { return strings.Compare(a.Topic, b.Topic) })
 		return infos
 	}
 	subtopologies := []describedSubtopology{}
@@ -87,7 +87,7 @@ func (c *Core) describeTopology(t *grouprec.StreamsGroupTopologyValue) *kmsg.Str
 			RepartitionSourceTopics: describe(s.RepartitionSourceTopics),
 		})
 	}
-	slices.SortFunc(subtopologies, func(a, b describedSubtopology) int { return strings.Compare(a.SubtopologyID, b.SubtopologyID) })
+	sorting.SortFunc(subtopologies, func(a, b describedSubtopology) int { return strings.Compare(a.SubtopologyID, b.SubtopologyID) })
 	return &kmsg.StreamsGroupDescribeResponseGroupTopology{Epoch: t.Epoch, Subtopologies: subtopologies}
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/broker/coordinator/txn"
 	"barnabas/internal/protocol/kafka"
 
@@ -20,7 +21,7 @@ func (w *Watch) Producers(now time.Time, samples []Sample) []kafka.ProducerID {
 	for i, s := range samples {
 		rows[i] = w.next(now, s)
 	}
-	slices.SortStableFunc(rows, func(a, b Row) int { return a.Since.Compare(b.Since) })
+	sorting.SortStableFunc(rows, func(a, b Row) int { return a.Since.Compare(b.Since) })
 	var producers []kafka.ProducerID
 	for _, r := range rows {
 		if len(producers) < MaxProducers && !slices.Contains(producers, r.ProducerID) {

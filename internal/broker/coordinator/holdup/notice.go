@@ -3,9 +3,9 @@ package holdup
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/broker/coordinator/txn"
 	"barnabas/internal/protocol/kafka"
 )
@@ -40,7 +40,7 @@ func (w *Watch) tell() Notices {
 			due = append(due, r)
 		}
 	}
-	slices.SortFunc(due, func(a, b Row) int {
+	sorting.SortFunc(due, func(a, b Row) int {
 		return cmp.Or(a.Since.Compare(b.Since), a.TopicPartition.Compare(b.TopicPartition))
 	})
 	var out Notices

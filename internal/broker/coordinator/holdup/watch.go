@@ -2,9 +2,9 @@ package holdup
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/broker/coordinator/txn"
 	"barnabas/internal/protocol/kafka"
 )
@@ -113,6 +113,6 @@ func (w *Watch) Ages() []time.Duration {
 	for _, r := range w.rows {
 		ages = append(ages, w.now.Sub(r.Since))
 	}
-	slices.SortFunc(ages, func(a, b time.Duration) int { return cmp.Compare(b, a) })
+	sorting.SortFunc(ages, func(a, b time.Duration) int { return cmp.Compare(b, a) })
 	return ages
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/offsetgap"
 )
@@ -132,7 +133,7 @@ func (w *Watch) Rows() []Row {
 	for _, s := range w.rows {
 		out = append(out, w.row(s))
 	}
-	slices.SortFunc(out, func(a, b Row) int { return compareKeys(a.Key, b.Key) })
+	sorting.SortFunc(out, func(a, b Row) int { return compareKeys(a.Key, b.Key) })
 	return out
 }
 

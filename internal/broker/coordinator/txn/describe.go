@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -91,7 +92,7 @@ func (c *Core) List(now time.Time, f *Filter) []kmsg.ListTransactionsResponseTra
 		s.TransactionalID, s.ProducerID, s.TransactionState = id, int64(t.producer), t.state.String()
 		list = append(list, s)
 	}
-	slices.SortFunc(list, func(a, b kmsg.ListTransactionsResponseTransactionState) int {
+	sorting.SortFunc(list, func(a, b kmsg.ListTransactionsResponseTransactionState) int {
 		return strings.Compare(a.TransactionalID, b.TransactionalID)
 	})
 	return list
@@ -132,7 +133,7 @@ func (c *Core) DescribeOpen(producers []kafka.ProducerID) []kmsg.DescribeTransac
 			list = append(list, c.Describe(id))
 		}
 	}
-	slices.SortFunc(list, func(a, b kmsg.DescribeTransactionsResponseTransactionState) int {
+	sorting.SortFunc(list, func(a, b kmsg.DescribeTransactionsResponseTransactionState) int {
 		return strings.Compare(a.TransactionalID, b.TransactionalID)
 	})
 	return list

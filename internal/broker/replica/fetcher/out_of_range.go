@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -49,7 +50,7 @@ func (f *Fetcher) listLogStart(p *partition) {
 
 func (f *Fetcher) buildListOffsets() *kmsg.ListOffsetsRequest {
 	f.outOfRange = slices.DeleteFunc(f.outOfRange, func(p *partition) bool { return p.state != listingStart && p.state != listingEnd })
-	slices.SortFunc(f.outOfRange, compareKeys)
+	sorting.SortFunc(f.outOfRange, compareKeys)
 	f.outOfRange = slices.Compact(f.outOfRange)
 	return f.newListOffsets(f.outOfRange, func(p *partition) kafka.TimestampMs {
 		if p.state == listingEnd {

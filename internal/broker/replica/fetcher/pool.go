@@ -6,11 +6,11 @@ import (
 	"encoding/binary"
 	"log/slog"
 	"maps"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/broker/replica/throttle"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/peer"
@@ -202,7 +202,7 @@ func (p *Pool) fetcherLocked(k fetcherKey) *Fetcher {
 func (p *Pool) Fetchers() []*Fetcher {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return slices.SortedFunc(maps.Values(p.fetchers), func(a, b *Fetcher) int { return a.key.compare(b.key) })
+	return sorting.SortedFunc(maps.Values(p.fetchers), func(a, b *Fetcher) int { return a.key.compare(b.key) })
 }
 
 func (k fetcherKey) compare(other fetcherKey) int {

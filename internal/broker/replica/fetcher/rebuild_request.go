@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -25,7 +26,7 @@ func (f *Fetcher) buildRebuildRequest() kmsg.Request {
 			f.asked = append(f.asked, p)
 		}
 	}
-	slices.SortFunc(f.asked, compareKeys)
+	sorting.SortFunc(f.asked, compareKeys)
 	lists := f.rebuilds[f.asked[0]].step.listsOffsets()
 	f.asked = slices.DeleteFunc(f.asked, func(p *partition) bool { return f.rebuilds[p].step.listsOffsets() != lists })
 	if !lists {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -134,7 +135,7 @@ func forget(q *kmsg.FetchRequest, k key) {
 // batch may exceed the limits.
 func (f *Fetcher) namePartitions(q *kmsg.FetchRequest) {
 	s := &f.session
-	slices.SortFunc(s.named, func(a, b *partition) int {
+	sorting.SortFunc(s.named, func(a, b *partition) int {
 		return cmp.Or(cmp.Compare(a.servedIn, b.servedIn), compareKeys(a, b))
 	})
 	s.partitions = slices.Grow(s.partitions[:0], len(s.named))

@@ -13,10 +13,10 @@
 package lease
 
 import (
-	"slices"
 	"time"
 
 	"barnabas/internal/base/progress"
+	"barnabas/internal/base/sorting"
 )
 
 const (
@@ -142,7 +142,7 @@ func (l *Lease) ConfirmOutage(asked []time.Time, now time.Time) {
 	if len(asked) == 0 {
 		return
 	}
-	slices.SortFunc(asked, time.Time.Compare)
+	sorting.SortFunc(asked, time.Time.Compare)
 	halfAskedSince := asked[len(asked)/2]
 	until := earlier(halfAskedSince.Add(grace), now.Add(confirmation))
 	if until.After(l.confirmedUntil) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/peer"
 )
@@ -60,7 +61,7 @@ func (s *Service) peersOf(p Partition, pace func(int) error) (peers peerReplicas
 		}
 	}
 	rank := func(r *peerReplica) int { return slices.Index([]bool{r.leader, r.inSync, true}, true) }
-	slices.SortStableFunc(peers, func(a, b *peerReplica) int { return cmp.Compare(rank(a), rank(b)) })
+	sorting.SortStableFunc(peers, func(a, b *peerReplica) int { return cmp.Compare(rank(a), rank(b)) })
 	return peers
 }
 

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/objectstore"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/remotelog"
@@ -111,7 +112,7 @@ func (w *Worker) compareProgress(ctx context.Context, topicID kafka.UUID) (store
 	}
 	p := &w.progress
 	p.lock(topicID)
-	higher := slices.DeleteFunc(slices.Sorted(maps.Keys(stored)), func(n int32) bool { return stored[n] <= p.reached[n] })
+	higher := slices.DeleteFunc(sorting.Keys(stored), func(n int32) bool { return stored[n] <= p.reached[n] })
 	p.mu.Unlock()
 	var ends offsets
 	if len(higher) > 0 {

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/protocol/kafka"
@@ -200,7 +201,7 @@ func (d *dump) note(kind int, file string, a, b int64) error {
 
 // complain prints all complaints, by kind and file.
 func (d *dump) complain() error {
-	slices.SortStableFunc(d.complaints, func(x, y complaint) int {
+	sorting.SortStableFunc(d.complaints, func(x, y complaint) int {
 		if c := cmp.Or(x.kind-y.kind, strings.Compare(x.file, y.file)); c != 0 {
 			return c
 		}

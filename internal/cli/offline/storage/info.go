@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"slices"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/cli/argparse"
 	"barnabas/internal/protocol/kafka"
@@ -19,7 +20,7 @@ func (r *run) info(args *argparse.Args) error {
 		return err
 	}
 	dirs := append([]string{c.Node.MetadataLogDir}, c.Node.LogDirs...)
-	slices.Sort(dirs)
+	sorting.Sort(dirs)
 	v := survey{fsys: r.fsys}
 	for _, dir := range slices.Compact(dirs) {
 		v.look(dir)

@@ -5,11 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/security/scram"
@@ -119,7 +118,7 @@ func scramRecord(m scram.Hash, fields map[string]string, random io.Reader) (*met
 		}
 	}
 	if len(fields) > 0 {
-		return nil, fmt.Errorf("Unknown SCRAM configurations: %s", strings.Join(slices.Sorted(maps.Keys(fields)), ", "))
+		return nil, fmt.Errorf("Unknown SCRAM configurations: %s", strings.Join(sorting.Keys(fields), ", "))
 	}
 	if err := checkIterations(m, r.Iterations); err != nil {
 		return nil, err

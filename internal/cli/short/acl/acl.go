@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/adminops"
@@ -168,7 +169,7 @@ func cells(a client.ACL) []string {
 }
 
 func sorted(acls []client.ACL) []client.ACL {
-	slices.SortFunc(acls, func(a, b client.ACL) int { return slices.Compare(cells(a), cells(b)) })
+	sorting.SortFunc(acls, func(a, b client.ACL) int { return slices.Compare(cells(a), cells(b)) })
 	return slices.Compact(acls)
 }
 

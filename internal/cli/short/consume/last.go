@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 )
 
 // windowGrowth is how much longer each window is than the one after it.
@@ -82,7 +83,7 @@ func (l *lastSearch) readWindows(partitions []client.TopicPartition, length int6
 			l.newest = append(l.newest, e)
 		}
 	}
-	slices.SortFunc(l.newest, func(a, b entry) int {
+	sorting.SortFunc(l.newest, func(a, b entry) int {
 		return cmp.Or(cmp.Compare(a.rank, b.rank), cmp.Compare(a.partition, b.partition), cmp.Compare(a.offset, b.offset))
 	})
 	l.newest = l.kept.trim(l.newest, l.count)

@@ -3,11 +3,10 @@ package group
 import (
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/adminops"
@@ -81,7 +80,7 @@ func (k cluster) readGroup(c *short.Call, id string) (storedGroup, error) {
 func (g storedGroup) summary() string {
 	text := "no offsets"
 	if len(g.partitions) > 0 {
-		text = "offsets of " + strings.Join(slices.Sorted(maps.Keys(g.partitions)), ", ")
+		text = "offsets of " + strings.Join(sorting.Keys(g.partitions), ", ")
 	}
 	if g.Streams != nil && len(g.Streams.InternalTopics()) > 0 {
 		text += "; these internal topics are kept: " + strings.Join(g.Streams.InternalTopics(), ", ")

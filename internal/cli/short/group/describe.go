@@ -13,6 +13,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/adminops"
@@ -107,7 +108,7 @@ func membersOf(g groupadmin.Group) []member {
 		}
 		all = append(all, one)
 	}
-	slices.SortFunc(all, func(a, b member) int { return cmp.Or(cmp.Compare(a.ClientID, b.ClientID), cmp.Compare(a.ID, b.ID)) })
+	sorting.SortFunc(all, func(a, b member) int { return cmp.Or(cmp.Compare(a.ClientID, b.ClientID), cmp.Compare(a.ID, b.ID)) })
 	return all
 }
 

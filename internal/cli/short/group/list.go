@@ -3,10 +3,10 @@ package group
 import (
 	"cmp"
 	"errors"
-	"slices"
 	"strings"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/short"
 )
 
@@ -46,7 +46,7 @@ func list(c *short.Call) error {
 	if err != nil && len(groups) == 0 {
 		return err
 	}
-	slices.SortFunc(groups, func(a, b client.GroupListing) int { return cmp.Compare(a.GroupID, b.GroupID) })
+	sorting.SortFunc(groups, func(a, b client.GroupListing) int { return cmp.Compare(a.GroupID, b.GroupID) })
 	all := []listing{}
 	var rows [][]string
 	for _, g := range groups {

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/tool"
 )
 
@@ -52,7 +53,7 @@ func (f *failures) total() int64 {
 // printUnexplained names the remaining lines, as in "101-230, 245".
 func (f *failures) printUnexplained() {
 	f.mu.Lock()
-	numbers := slices.Sorted(slices.Values(f.unexplained))
+	numbers := sorting.Sorted(slices.Values(f.unexplained))
 	f.mu.Unlock()
 	var ranges []string
 	for len(numbers) > 0 {

@@ -3,10 +3,9 @@ package profiles
 
 import (
 	"errors"
-	"maps"
 	"os"
-	"slices"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/profile"
 	"barnabas/internal/cli/short"
 )
@@ -107,7 +106,7 @@ func show(c *short.Call) error {
 	}
 	shown := p.Shown()
 	rows := [][]string{{"name", name}, {"file", path}}
-	for _, key := range slices.Sorted(maps.Keys(shown)) {
+	for _, key := range sorting.Keys(shown) {
 		rows = append(rows, []string{key, shown[key]})
 	}
 	return c.Print(map[string]any{"name": name, "file": path, "properties": shown}, nil, rows)

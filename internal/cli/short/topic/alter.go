@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/adminops"
@@ -120,7 +120,7 @@ func (a *alteration) planConfigs(c *short.Call, admin *tool.Admin, topics []kmsg
 	}
 	for _, name := range namesOf(topics) {
 		var changes []client.ConfigChange
-		for _, key := range slices.Sorted(maps.Keys(changed)) {
+		for _, key := range sorting.Keys(changed) {
 			if changed[key] != nil {
 				changes = append(changes, client.Set(key, *changed[key]))
 				continue
@@ -141,11 +141,11 @@ func (a *alteration) planConfigs(c *short.Call, admin *tool.Admin, topics []kmsg
 
 // withSuggestion names the key that a mistyped one stands for.
 func withSuggestion(err error, changed edits, current map[string]setting) error {
-	for _, key := range slices.Sorted(maps.Keys(changed)) {
+	for _, key := range sorting.Keys(changed) {
 		if _, known := current[key]; known || err == nil {
 			continue
 		}
-		if near := short.Suggest(key, slices.Sorted(maps.Keys(current))); near != "" {
+		if near := short.Suggest(key, sorting.Keys(current)); near != "" {
 			return tool.WithHint(tool.ClientError(err), "Did you mean: %s", near)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/adminops"
@@ -115,7 +116,7 @@ func (b logBounds) partitionsOf(t kmsg.MetadataResponseTopic) (all []partition) 
 		}
 		all = append(all, row)
 	}
-	slices.SortFunc(all, func(a, b partition) int { return cmp.Compare(a.Partition, b.Partition) })
+	sorting.SortFunc(all, func(a, b partition) int { return cmp.Compare(a.Partition, b.Partition) })
 	return all
 }
 
@@ -136,7 +137,7 @@ func (d description) configTable(c *short.Call) short.Table {
 			table.Rows = append(table.Rows, []string{key, s.Value, s.Source})
 		}
 	}
-	slices.SortFunc(table.Rows, slices.Compare)
+	sorting.SortFunc(table.Rows, slices.Compare)
 	return table
 }
 

@@ -2,17 +2,17 @@ package topic
 
 import (
 	"fmt"
-	"maps"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
+
+	"barnabas/internal/base/sorting"
 )
 
 // losses describes the edits after which a topic can delete records that it keeps now. Brokers do not
 // reliably report the value that applies once a key is deleted, so that value counts as the worst.
 func losses(current map[string]setting, changed edits) (all []string) {
-	for _, key := range slices.Sorted(maps.Keys(changed)) {
+	for _, key := range sorting.Keys(changed) {
 		now := current[key]
 		next := changed[key]
 		switch {

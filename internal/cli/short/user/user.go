@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/adminops"
@@ -55,9 +56,9 @@ func describe(c *short.Call) (*tool.Admin, []client.SCRAMUser, error) {
 		return nil, nil, err
 	}
 	users, err := admin.DescribeUserSCRAMCredentials(c.Context, tool.Distinct(c.Args)...)
-	slices.SortFunc(users, func(a, b client.SCRAMUser) int { return cmp.Compare(a.Name, b.Name) })
+	sorting.SortFunc(users, func(a, b client.SCRAMUser) int { return cmp.Compare(a.Name, b.Name) })
 	for _, u := range users {
-		slices.SortFunc(u.Credentials, func(a, b client.SCRAMCredential) int { return cmp.Compare(a.Mechanism, b.Mechanism) })
+		sorting.SortFunc(u.Credentials, func(a, b client.SCRAMCredential) int { return cmp.Compare(a.Mechanism, b.Mechanism) })
 	}
 	return admin, users, err
 }

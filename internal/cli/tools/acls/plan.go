@@ -3,10 +3,10 @@ package acls
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/adminops"
@@ -41,12 +41,12 @@ type aclSet map[pattern][]entry
 // patterns returns the patterns in order, and sorts the entries of each without duplicates.
 func (s aclSet) patterns() []pattern {
 	for p, entries := range s {
-		slices.SortFunc(entries, func(a, b entry) int {
+		sorting.SortFunc(entries, func(a, b entry) int {
 			return cmp.Or(cmp.Compare(a.Principal, b.Principal), cmp.Compare(a.Host, b.Host), cmp.Compare(a.Operation, b.Operation), cmp.Compare(a.PermissionType, b.PermissionType))
 		})
 		s[p] = slices.Compact(entries)
 	}
-	return slices.SortedFunc(maps.Keys(s), func(a, b pattern) int {
+	return sorting.KeysFunc(s, func(a, b pattern) int {
 		return cmp.Or(cmp.Compare(a.ResourceType, b.ResourceType), cmp.Compare(a.Name, b.Name), cmp.Compare(a.PatternType, b.PatternType))
 	})
 }

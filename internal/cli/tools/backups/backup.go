@@ -12,6 +12,7 @@ import (
 
 	"barnabas/internal/backup"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 )
@@ -161,7 +162,7 @@ func reportTopics(result backup.Result) []topicReport {
 		}
 		reports = append(reports, report)
 	}
-	slices.SortFunc(reports, func(a, b topicReport) int { return cmp.Compare(a.Name, b.Name) })
+	sorting.SortFunc(reports, func(a, b topicReport) int { return cmp.Compare(a.Name, b.Name) })
 	return reports
 }
 

@@ -3,11 +3,11 @@ package backups
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strconv"
 	"time"
 
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/tool"
 )
 
@@ -31,7 +31,7 @@ func lostRangesOf(p state.Point) []lostRange {
 				Since: r.Since.UTC(), Noticed: r.Noticed.UTC()})
 		}
 	}
-	slices.SortFunc(all, func(a, b lostRange) int {
+	sorting.SortFunc(all, func(a, b lostRange) int {
 		return cmp.Or(a.Noticed.Compare(b.Noticed), cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	return all

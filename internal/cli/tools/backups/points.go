@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/journal"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 )
@@ -206,7 +207,7 @@ func (l *listing) readJournal(s *session, since, until time.Time) error {
 			l.Deleted = append(l.Deleted, deletedTopic{Name: d.Name, ID: id, LastPoint: d.LastPoint, Noticed: d.Noticed.UTC()})
 		}
 	}
-	slices.SortFunc(l.Deleted, func(a, b deletedTopic) int { return cmp.Or(a.Noticed.Compare(b.Noticed), cmp.Compare(a.Name, b.Name)) })
+	sorting.SortFunc(l.Deleted, func(a, b deletedTopic) int { return cmp.Or(a.Noticed.Compare(b.Noticed), cmp.Compare(a.Name, b.Name)) })
 	return nil
 }
 
@@ -231,7 +232,7 @@ func (l *listing) print(s *session) {
 		return
 	}
 	// The longest gaps come last, so that printSection keeps them.
-	gaps := slices.SortedStableFunc(slices.Values(l.Gaps), func(a, b stretch) int { return cmp.Compare(a.length(), b.length()) })
+	gaps := sorting.SortedStableFunc(slices.Values(l.Gaps), func(a, b stretch) int { return cmp.Compare(a.length(), b.length()) })
 	printSection(s, "Times without a point, when nothing changed or the backup was down", []string{"AFTER", "BEFORE", "LENGTH"}, gaps,
 		func(g stretch) []string {
 			return []string{g.From.String(), g.To.String(), g.length().Round(time.Second).String()}

@@ -3,12 +3,12 @@ package backups
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"time"
 
 	"barnabas/internal/backup/restore"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 )
@@ -106,7 +106,7 @@ func printGroup(s *session, g *restore.Group) {
 	if len(g.Offsets) > 0 {
 		tool.PrintTable(s.IO, rows)
 	}
-	for _, key := range slices.Sorted(maps.Keys(g.Configs)) {
+	for _, key := range sorting.Keys(g.Configs) {
 		s.Printf("Also: %s\n", tool.Printable(key+"="+g.Configs[key]))
 	}
 }

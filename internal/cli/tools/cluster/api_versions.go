@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/base/posix"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/workers"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
@@ -125,7 +125,7 @@ func apisOf(ctx context.Context, a *tool.Admin, id int32, several bool) ([]apiVe
 			out = append(out, apiVersion{Key: int16(known.Key), Name: known.Name})
 		}
 	}
-	slices.SortFunc(out, func(a, b apiVersion) int { return cmp.Compare(a.Key, b.Key) })
+	sorting.SortFunc(out, func(a, b apiVersion) int { return cmp.Compare(a.Key, b.Key) })
 	return out, nil
 }
 

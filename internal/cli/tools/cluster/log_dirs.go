@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/httpd"
@@ -139,7 +140,7 @@ func describedReplicas(d client.LogDir, topics []string) []describedReplica {
 			selected = append(selected, kafka.TopicPartition(tp))
 		}
 	}
-	slices.SortFunc(selected, kafka.TopicPartition.Compare)
+	sorting.SortFunc(selected, kafka.TopicPartition.Compare)
 	out := []describedReplica{}
 	for _, tp := range tool.AsInHashMap(selected, tool.PartitionHash, tool.SmallestTable) {
 		r := d.Replicas[client.TopicPartition(tp)]

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 )
@@ -97,7 +98,7 @@ func checkEntityTypes(set *options.Set, types []string) error {
 	}
 	if len(types) > 1 {
 		pair := slices.Clone(types)
-		if slices.Sort(pair); !slices.Equal(pair, []string{"clients", "users"}) {
+		if sorting.Sort(pair); !slices.Equal(pair, []string{"clients", "users"}) {
 			return tool.Plain("Only 'users' and 'clients' entity types may be specified together")
 		}
 	}
@@ -193,7 +194,7 @@ func configOps(set *options.Set) ([]configOp, error) {
 		}
 	}
 	var out []configOp
-	slices.Sort(keys)
+	sorting.Sort(keys)
 	for _, key := range keys {
 		value := values[key]
 		out = append(out, configOp{key, &value})

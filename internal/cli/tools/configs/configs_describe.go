@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/protocol/kafka"
 )
@@ -79,7 +80,7 @@ func describe(a *tool.Admin, kind entityKind, names []string) (map[string][]clie
 	byName := map[string][]client.ConfigEntry{}
 	for i, name := range names {
 		if rows, ok := described[resources[i]]; ok {
-			slices.SortFunc(rows, func(x, y client.ConfigEntry) int { return strings.Compare(x.Name, y.Name) })
+			sorting.SortFunc(rows, func(x, y client.ConfigEntry) int { return strings.Compare(x.Name, y.Name) })
 			byName[name] = rows
 		}
 	}

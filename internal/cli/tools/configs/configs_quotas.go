@@ -1,7 +1,6 @@
 package configs
 
 import (
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -9,6 +8,7 @@ import (
 	"barnabas/client"
 	"barnabas/internal/base/java"
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/security/scram"
@@ -186,7 +186,7 @@ func describeClients(a *tool.Admin, e quotaEntity, asJSON bool) error {
 	for _, entry := range entries {
 		row := clientJSON{Entity: entry.Entity, Quotas: entry.Values}
 		var values []string
-		for _, key := range inTwoHashMaps(slices.Sorted(maps.Keys(entry.Values)), java.StringHash) {
+		for _, key := range inTwoHashMaps(sorting.Keys(entry.Values), java.StringHash) {
 			values = append(values, key+"="+java.FormatDouble(entry.Values[key]))
 		}
 		out = append(out, row)

@@ -5,13 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 	"unicode"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/textfile"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/connect/worker/herder"
@@ -71,7 +71,7 @@ func (c *call) list([]string) error {
 		return err
 	}
 	rows := [][]string{{"NAME", "TYPE", "STATE", "TASKS", "CLASS"}}
-	for _, name := range slices.Sorted(maps.Keys(all)) {
+	for _, name := range sorting.Keys(all) {
 		d := description{Info: all[name].Info, Status: statuses[name].Status}
 		all[name] = d
 		status := cmp.Or(d.Status, &herder.ConnectorStatus{Connector: herder.InstanceStatus{State: herder.Unassigned}})
@@ -102,7 +102,7 @@ func countStates(tasks []herder.TaskStatus) string {
 		counts[stateOf(task.InstanceStatus)]++
 	}
 	var parts []string
-	for _, state := range slices.Sorted(maps.Keys(counts)) {
+	for _, state := range sorting.Keys(counts) {
 		parts = append(parts, fmt.Sprint(counts[state], " ", state))
 	}
 	return cmp.Or(strings.Join(parts, ", "), "none")
@@ -121,7 +121,7 @@ func (c *call) describe(names []string) error {
 	if err := c.do("GET", path+"/topics", nil, &used); err != nil && !hasStatus(err, http.StatusForbidden) {
 		return err
 	}
-	d.Topics = slices.Sorted(slices.Values(used[names[0]].Topics))
+	d.Topics = sorting.Sorted(slices.Values(used[names[0]].Topics))
 	if c.asJSON {
 		return c.printJSON(d)
 	}
@@ -130,7 +130,7 @@ func (c *call) describe(names []string) error {
 		c.printStates(d.Status)
 	}
 	c.Printf("\n")
-	for _, key := range slices.Sorted(maps.Keys(d.Info.Config)) {
+	for _, key := range sorting.Keys(d.Info.Config) {
 		c.Printf("%s\n", tool.Printable(key+"="+d.Info.Config[key]))
 	}
 	return nil

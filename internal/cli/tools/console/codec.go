@@ -1,11 +1,10 @@
 package console
 
 import (
-	"maps"
-	"slices"
 	"strings"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/tool"
 )
 
@@ -58,7 +57,7 @@ func (p formatProperties) flag(name string, otherwise bool) bool {
 // warnUnused names the properties that were not read; kind is "reader" or "formatter".
 func (p formatProperties) warnUnused(o tool.IO, kind string) {
 	if len(p) > 0 {
-		o.Warnf("These %s properties have no effect: %s. --help lists the supported ones.", kind, strings.Join(slices.Sorted(maps.Keys(p)), ", "))
+		o.Warnf("These %s properties have no effect: %s. --help lists the supported ones.", kind, strings.Join(sorting.Keys(p), ", "))
 	}
 	if _, ok := p["schema.registry.url"]; ok {
 		o.Warnf("Records with schemas need barnabas consume or barnabas produce, or a tool such as kafka-avro-console-consumer.")

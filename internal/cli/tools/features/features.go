@@ -4,12 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/argparse"
 	"barnabas/internal/cli/levels"
 	"barnabas/internal/cli/tool"
@@ -190,7 +189,7 @@ func describeFeatures(a *tool.Admin, args *argparse.Args, asJSON bool) error {
 		}
 		all = append(all, one)
 	}
-	slices.SortFunc(all, func(a, b featureLevels) int { return strings.Compare(a.Name, b.Name) })
+	sorting.SortFunc(all, func(a, b featureLevels) int { return strings.Compare(a.Name, b.Name) })
 	if asJSON {
 		return tool.PrintJSON(a.IO, all)
 	}
@@ -300,7 +299,7 @@ func updateFeatures(a *tool.Admin, c featureChange) error {
 	if err != nil {
 		return err
 	}
-	names, failures := slices.Sorted(maps.Keys(c.levels)), 0
+	names, failures := sorting.Keys(c.levels), 0
 	for _, name := range names {
 		err := cmp.Or(failed["features"], failed["feature "+name])
 		if err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/java"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/protocol/kafka"
@@ -112,7 +113,7 @@ func (t *groupsTool) partitionsToDelete(words []string, results map[client.Topic
 		}
 		partitions = append(partitions, adminops.SortedPartitions(leaders)...)
 	}
-	slices.SortFunc(partitions, adminops.ComparePartitions)
+	sorting.SortFunc(partitions, adminops.ComparePartitions)
 	return slices.Compact(partitions), nil
 }
 
@@ -133,7 +134,7 @@ func (t *groupsTool) printDeletedOffsets(group string, first error, results map[
 		width = max(width, tool.Width(p.Topic))
 	}
 	key := func(p client.TopicPartition) string { return p.Topic + strconv.Itoa(int(p.Partition)) }
-	slices.SortStableFunc(partitions, func(a, b client.TopicPartition) int { return strings.Compare(key(a), key(b)) })
+	sorting.SortStableFunc(partitions, func(a, b client.TopicPartition) int { return strings.Compare(key(a), key(b)) })
 	line := func(topic, partition, status string) {
 		t.o.Printf("\n%s %-10s %s", tool.Pad(topic, width), partition, tool.Pad(status, 15))
 	}

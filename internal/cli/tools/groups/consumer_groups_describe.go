@@ -10,6 +10,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/java"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/adminops"
 )
@@ -50,7 +51,7 @@ func (t *groupsTool) describe() error {
 	if t.asJSON {
 		return t.printDescribedJSON(found, rows)
 	}
-	for _, id := range slices.Sorted(maps.Keys(found)) {
+	for _, id := range sorting.Keys(found) {
 		switch {
 		case t.set.Has("members"):
 			t.printMembers(found[id])
@@ -142,7 +143,7 @@ func (t *groupsTool) offsetRows(groups map[string]client.GroupDescription) (map[
 func committedRows(d client.GroupDescription, offsets client.Offsets) (rows []offsetRow) {
 	unowned := maps.Clone(offsets)
 	add := func(partitions []client.TopicPartition, owner *client.MemberDescription) {
-		for _, p := range slices.SortedFunc(slices.Values(partitions), adminops.ComparePartitions) {
+		for _, p := range sorting.SortedFunc(slices.Values(partitions), adminops.ComparePartitions) {
 			row := offsetRow{partition: p, owner: owner}
 			if o, ok := offsets[p]; ok {
 				row.offset = &o.Offset
@@ -153,7 +154,7 @@ func committedRows(d client.GroupDescription, offsets client.Offsets) (rows []of
 		}
 	}
 	members := slices.Clone(d.Members)
-	slices.SortStableFunc(members, func(a, b client.MemberDescription) int { return len(b.Assignment) - len(a.Assignment) })
+	sorting.SortStableFunc(members, func(a, b client.MemberDescription) int { return len(b.Assignment) - len(a.Assignment) })
 	for _, m := range members {
 		add(m.Assignment, &m)
 	}
@@ -254,10 +255,10 @@ func assignmentText(partitions []client.TopicPartition) string {
 	}
 	var parts []string
 	for topic, numbers := range byTopic {
-		slices.Sort(numbers)
+		sorting.Sort(numbers)
 		parts = append(parts, topic+":"+tool.JoinAll(numbers, ","))
 	}
-	slices.Sort(parts)
+	sorting.Sort(parts)
 	return cmp.Or(strings.Join(parts, ";"), missing)
 }
 

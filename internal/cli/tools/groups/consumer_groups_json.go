@@ -1,12 +1,12 @@
 package groups
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
 	"barnabas/client"
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/adminops"
 )
@@ -107,7 +107,7 @@ func errorText(err error) string {
 
 func (t *groupsTool) printDescribedJSON(groups map[string]client.GroupDescription, rows map[string][]offsetRow) error {
 	out := []groupJSON{}
-	for _, id := range slices.Sorted(maps.Keys(groups)) {
+	for _, id := range sorting.Keys(groups) {
 		d := groups[id]
 		one := groupJSON{Group: id, State: d.State, Assignor: d.Assignor, Epoch: epochIn(d, d.Epoch), AssignmentEpoch: epochIn(d, d.TargetEpoch),
 			MemberCount: len(d.Members), Coordinator: endpointJSON{ID: d.Coordinator, Host: d.CoordinatorHost, Port: d.CoordinatorPort}}
@@ -157,12 +157,12 @@ func partitionsJSON(partitions []client.TopicPartition) []tool.TopicPartition {
 }
 
 func (t *groupsTool) printNewOffsetsJSON(results []groupOffsets) error {
-	slices.SortFunc(results, func(a, b groupOffsets) int { return strings.Compare(a.group, b.group) })
+	sorting.SortFunc(results, func(a, b groupOffsets) int { return strings.Compare(a.group, b.group) })
 	list := []resetGroupJSON{}
 	refused := false
 	for _, r := range results {
 		one := resetGroupJSON{Group: r.group, Error: r.refused, Committed: t.set.Has("execute") && len(r.offsets) > 0, Partitions: []tool.PartitionOffset{}}
-		slices.SortFunc(r.offsets, func(a, b newOffset) int { return adminops.ComparePartitions(a.partition, b.partition) })
+		sorting.SortFunc(r.offsets, func(a, b newOffset) int { return adminops.ComparePartitions(a.partition, b.partition) })
 		for _, n := range r.offsets {
 			one.Partitions = append(one.Partitions, tool.PartitionOffset{TopicPartition: tool.TopicPartition(n.partition), Offset: n.offset})
 		}
@@ -173,7 +173,7 @@ func (t *groupsTool) printNewOffsetsJSON(results []groupOffsets) error {
 
 func (t *groupsTool) printDeletedJSON(ids []string, failed map[string]error) error {
 	list := []deletedGroupJSON{}
-	for _, id := range slices.Sorted(slices.Values(ids)) {
+	for _, id := range sorting.Sorted(slices.Values(ids)) {
 		list = append(list, deletedGroupJSON{Group: id, Error: errorText(failed[id])})
 	}
 	return t.printDocument(list, len(failed) > 0)

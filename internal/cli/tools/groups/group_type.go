@@ -10,6 +10,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/java"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/protocol/kafka"
@@ -57,7 +58,7 @@ func usagef(format string, args ...any) error {
 
 // bracketed lists options as Apache Kafka's tools do in their messages.
 func bracketed(names ...string) string {
-	return "[" + strings.Join(slices.Sorted(slices.Values(names)), "], [") + "]"
+	return "[" + strings.Join(sorting.Sorted(slices.Values(names)), "], [") + "]"
 }
 
 // requireOne fails if an action is given without any of the options.
@@ -247,7 +248,7 @@ func (t *typedTool) printUndeleted(failed map[string]error) {
 }
 
 func keysInJavaOrder[V any](m map[string]V) []string {
-	return tool.AsInHashMap(slices.Sorted(maps.Keys(m)), java.StringHash, tool.SmallestTable)
+	return tool.AsInHashMap(sorting.Keys(m), java.StringHash, tool.SmallestTable)
 }
 
 // quotedList is 'a', 'b'.

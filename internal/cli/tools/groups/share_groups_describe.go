@@ -2,8 +2,8 @@ package groups
 
 import (
 	"fmt"
-	"slices"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/groupadmin"
 )
@@ -20,7 +20,7 @@ func (t *shareTool) describeShareGroups() error {
 	if err != nil {
 		return err
 	}
-	slices.Sort(ids)
+	sorting.Sort(ids)
 	groups := make([]describedShareGroup, len(ids))
 	for i, id := range ids {
 		t.o.Progressf("%d of %d groups", i, len(ids))

@@ -10,6 +10,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/java"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/protocol/kafka"
@@ -184,7 +185,7 @@ func (r *streamsReset) warnOfOmittedTopics() {
 	if len(omitted) == 0 {
 		return
 	}
-	slices.Sort(omitted)
+	sorting.Sort(omitted)
 	r.o.Warnf("The group %s has offsets for topics that are not in --input-topics: %s. These offsets are not reset, so the state "+
 		"from their earlier records is not rebuilt after its changelog is deleted. To rebuild it, run the tool with all of the topics in --input-topics.",
 		r.id, javaList(slices.Compact(omitted)))

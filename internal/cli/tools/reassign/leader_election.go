@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/textfile"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
@@ -193,12 +194,12 @@ func (e election) responseOrder(elected map[client.TopicPartition]bool, failed m
 			n, _ := strconv.ParseInt(name[dash+1:], 10, 32) // the client formatted it
 			order = append(order, kafka.TopicPartition{Topic: name[:dash], Partition: int32(n)})
 		}
-		slices.SortFunc(order, kafka.TopicPartition.Compare)
+		sorting.SortFunc(order, kafka.TopicPartition.Compare)
 	}
 	first := map[string]int{}
 	for i, tp := range slices.Backward(order) {
 		first[tp.Topic] = i
 	}
-	slices.SortStableFunc(order, func(a, b kafka.TopicPartition) int { return first[a.Topic] - first[b.Topic] })
+	sorting.SortStableFunc(order, func(a, b kafka.TopicPartition) int { return first[a.Topic] - first[b.Topic] })
 	return order
 }

@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/textfile"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
@@ -345,7 +345,7 @@ func (t *reassignTool) cancel() error {
 }
 
 func sortedPartitions[V any](m map[kafka.TopicPartition]V) []kafka.TopicPartition {
-	return slices.SortedFunc(maps.Keys(m), kafka.TopicPartition.Compare)
+	return sorting.KeysFunc(m, kafka.TopicPartition.Compare)
 }
 
 func plural(n int) string {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"barnabas/internal/base/java"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/protocol/kafka"
 )
@@ -43,7 +44,7 @@ func (r replicaID) String() string { return fmt.Sprintf("%s-%d", r.partition, r.
 
 // sortedReplicas orders replicas by broker and then by partition.
 func sortedReplicas[V any](m map[replicaID]V) []replicaID {
-	return slices.SortedFunc(maps.Keys(m), func(a, b replicaID) int {
+	return sorting.KeysFunc(m, func(a, b replicaID) int {
 		return cmp.Or(cmp.Compare(a.broker, b.broker), a.partition.Compare(b.partition))
 	})
 }

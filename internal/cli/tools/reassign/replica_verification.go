@@ -15,6 +15,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/retry"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/workers"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
@@ -182,7 +183,7 @@ func (v *replicaVerifier) findPartitions(include *tool.TopicMatcher) error {
 			v.partitions = append(v.partitions, &verifiedPartition{name: name, topicID: t.TopicID, replicas: tool.SortedSet(p.Replicas)})
 		}
 	}
-	slices.SortFunc(v.partitions, func(a, b *verifiedPartition) int { return a.name.Compare(b.name) })
+	sorting.SortFunc(v.partitions, func(a, b *verifiedPartition) int { return a.name.Compare(b.name) })
 	// A time after the last record means the end. It is listed first so that no record is missed.
 	offsets := v.listOffsets(v.o.Context, client.LatestOffset, v.partitions)
 	if v.start != kafka.TimestampLatest {
@@ -292,7 +293,7 @@ func (v *replicaVerifier) fetchRequests(round int) map[int32]*kmsg.FetchRequest 
 // have no entry.
 func (v *replicaVerifier) fetchReplicas(round int) map[replicaID]kmsg.FetchResponseTopicPartition {
 	requests := v.fetchRequests(round)
-	brokers := slices.Sorted(maps.Keys(requests))
+	brokers := sorting.Keys(requests)
 	responses := make([]*kmsg.FetchResponse, len(brokers))
 	errs := make([]error, len(brokers))
 	ctx, cancel := context.WithTimeout(v.o.Context, v.maxWait+verificationTimeout)

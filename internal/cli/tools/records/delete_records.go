@@ -2,11 +2,10 @@ package records
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/textfile"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
@@ -114,7 +113,7 @@ func ParseOffsetFile(text []byte) ([]kafka.TopicPartition, map[kafka.TopicPartit
 		order, offsets[tp] = append(order, tp), *p.Offset
 	}
 	if len(twice) > 0 {
-		return nil, nil, tool.AdminOperationError("Offset json file contains duplicate topic partitions: %s", strings.Join(slices.Sorted(maps.Keys(twice)), ","))
+		return nil, nil, tool.AdminOperationError("Offset json file contains duplicate topic partitions: %s", strings.Join(sorting.Keys(twice), ","))
 	}
 	return order, offsets, nil
 }

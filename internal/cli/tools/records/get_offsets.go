@@ -3,7 +3,6 @@ package records
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -14,6 +13,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/settings"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/protocol/kafka"
@@ -104,7 +104,7 @@ func getOffsets(set *options.Set, o tool.IO) error {
 	if err != nil {
 		return err
 	}
-	for _, name := range slices.Sorted(maps.Keys(failed)) {
+	for _, name := range sorting.Keys(failed) {
 		o.Warnf("Skipping partition %s: %s", name, failed[name])
 	}
 	return printOffsets(o, offsets, asJSON)
@@ -130,13 +130,13 @@ func printOffsets(o tool.IO, offsets map[client.TopicPartition]int64, asJSON boo
 		list = append(list, tool.PartitionOffset{TopicPartition: tool.TopicPartition(tp), Offset: offset})
 	}
 	if asJSON {
-		slices.SortFunc(list, func(a, b tool.PartitionOffset) int {
+		sorting.SortFunc(list, func(a, b tool.PartitionOffset) int {
 			return kafka.TopicPartition(a.TopicPartition).Compare(kafka.TopicPartition(b.TopicPartition))
 		})
 		return tool.PrintJSON(o, list)
 	}
 	// Apache Kafka's tool sorts the names as text, so t-10 comes before t-2.
-	slices.SortFunc(list, func(a, b tool.PartitionOffset) int {
+	sorting.SortFunc(list, func(a, b tool.PartitionOffset) int {
 		return strings.Compare(client.TopicPartition(a.TopicPartition).String(), client.TopicPartition(b.TopicPartition).String())
 	})
 	for _, l := range list {

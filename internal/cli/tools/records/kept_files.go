@@ -14,6 +14,7 @@ import (
 	"sync"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
 )
@@ -56,7 +57,7 @@ func findBatchFiles(patterns []string) (files []batchFile, _ error) {
 			files = append(files, f)
 		}
 	}
-	slices.SortStableFunc(files, func(a, b batchFile) int {
+	sorting.SortStableFunc(files, func(a, b batchFile) int {
 		return cmp.Or(cmp.Compare(a.first.LeaderEpoch, b.first.LeaderEpoch), cmp.Compare(a.first.BaseOffset, b.first.BaseOffset))
 	})
 	return files, nil

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/protocol/kafka"
@@ -123,7 +123,7 @@ func (k *keptTransactions) decide(choices txnChoices, servers string) error {
 		}
 	}
 	if len(unused) > 0 {
-		return tool.Plain("Nothing was produced. These are not transactions that need a choice: %q.", slices.Sorted(maps.Keys(unused)))
+		return tool.Plain("Nothing was produced. These are not transactions that need a choice: %q.", sorting.Keys(unused))
 	}
 	if report.Len() > 0 {
 		return tool.WithHint(tool.Plain("Nothing was produced, because some transactions cannot be restored whole.%s", &report),

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/protocol/kafka"
@@ -102,7 +103,7 @@ func inJavaOrder(hanging []client.ProducerState, searched []client.TopicPartitio
 			rank[p] = len(rank)
 		}
 	}
-	slices.SortStableFunc(hanging, func(a, b client.ProducerState) int { return rank[a.TopicPartition] - rank[b.TopicPartition] })
+	sorting.SortStableFunc(hanging, func(a, b client.ProducerState) int { return rank[a.TopicPartition] - rank[b.TopicPartition] })
 	var ids []int64
 	byProducer := map[int64][]client.ProducerState{}
 	for _, p := range hanging {
@@ -144,7 +145,7 @@ func (t *transactionTool) partitionsToSearch(ctx context.Context) (partitions []
 				partitions = append(partitions, client.TopicPartition{Topic: *topic.Topic, Partition: p.Partition})
 			}
 		}
-		slices.SortFunc(partitions[first:], func(a, b client.TopicPartition) int { return int(a.Partition - b.Partition) })
+		sorting.SortFunc(partitions[first:], func(a, b client.TopicPartition) int { return int(a.Partition - b.Partition) })
 	}
 	return partitions, nil
 }

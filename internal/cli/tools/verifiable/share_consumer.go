@@ -7,6 +7,7 @@ import (
 	"syscall"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/argparse"
 	"barnabas/internal/cli/tool"
 )
@@ -197,7 +198,7 @@ func offsetsOf(partition []delivery) partitionOffsets {
 	for _, d := range partition {
 		summary.Offsets = append(summary.Offsets, d.Record.Offset)
 	}
-	slices.Sort(summary.Offsets)
+	sorting.Sort(summary.Offsets)
 	return summary
 }
 

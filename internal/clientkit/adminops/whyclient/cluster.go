@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/protocol/kafka"
 )
@@ -78,7 +79,7 @@ func (c *Cluster) partitions(topic string) ([]kmsg.MetadataResponseTopicPartitio
 		return nil, fmt.Errorf("topic %q: %w", topic, c.access.explain(err))
 	}
 	partitions := topics[0].Partitions
-	slices.SortFunc(partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return cmp.Compare(a.Partition, b.Partition) })
+	sorting.SortFunc(partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return cmp.Compare(a.Partition, b.Partition) })
 	return partitions, nil
 }
 

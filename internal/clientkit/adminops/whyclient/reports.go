@@ -4,12 +4,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/workers"
 	"barnabas/internal/protocol/kafka"
 )
@@ -89,7 +89,7 @@ func (c *Cluster) Topic(topic string) ([]byte, error) {
 			problems = append(problems, fmt.Errorf("%s-%d has no replica on a running broker", topic, p.Partition))
 		}
 	}
-	nodes := slices.Sorted(maps.Keys(byNode))
+	nodes := sorting.Keys(byNode)
 	entries := make([]map[int32]map[string]json.RawMessage, len(nodes))
 	failures := make([]error, len(nodes))
 	workers.Each(len(nodes), len(nodes), func(i int) {

@@ -5,10 +5,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/workers"
 )
 
@@ -91,10 +90,10 @@ func (c *Cluster) withShareLeaders(group string, page []byte) ([]byte, error) {
 			byLeader[p.Leader] = append(byLeader[p.Leader], p)
 		}
 	}
-	leaders := slices.Sorted(maps.Keys(byLeader))
+	leaders := sorting.Keys(byLeader)
 	failures := make([]error, len(leaders))
 	workers.Each(len(leaders), len(leaders), func(i int) { failures[i] = c.askShareLeader(leaders[i], group, byLeader[leaders[i]]) })
-	slices.SortFunc(shares, func(a, b SharePartition) int {
+	sorting.SortFunc(shares, func(a, b SharePartition) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	merged, err := json.Marshal(shares)

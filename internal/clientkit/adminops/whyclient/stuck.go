@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/workers"
 )
 
@@ -24,7 +24,7 @@ func (c *Cluster) Stuck() ([]StuckPartition, error) {
 	if _, err := c.metadata(); err != nil {
 		return nil, err
 	}
-	nodes := slices.Sorted(maps.Keys(c.hosts))
+	nodes := sorting.Keys(c.hosts)
 	found := make([][]StuckPartition, len(nodes))
 	failures := make([]error, len(nodes))
 	workers.Each(len(nodes), len(nodes), func(i int) { found[i], failures[i] = c.stuckAt(nodes[i]) })

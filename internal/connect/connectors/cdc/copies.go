@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"barnabas/connect"
+	"barnabas/internal/base/sorting"
 )
 
 // A copy of a table is captured like any other, but the masks, truncations and excluded columns of its
@@ -180,7 +181,7 @@ func (c *Config) spelledTables() (names []string) {
 			names = append(names, id.String())
 		}
 	}
-	slices.Sort(names)
+	sorting.Sort(names)
 	return slices.Compact(names)
 }
 

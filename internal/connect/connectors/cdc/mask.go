@@ -9,13 +9,13 @@ import (
 	"encoding/hex"
 	"errors"
 	"hash"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf16"
 
 	"barnabas/connect"
+	"barnabas/internal/base/sorting"
 )
 
 // maxMaskLength bounds the N of column.mask.with.N.chars.
@@ -51,7 +51,7 @@ func (c *Config) defineMasks(k *connect.Keys) {
 }
 
 func (c *Config) addMasks(prefix string, entries map[string]string, parse func(suffix string) (maskRule, error)) error {
-	for _, suffix := range slices.Sorted(maps.Keys(entries)) {
+	for _, suffix := range sorting.Keys(entries) {
 		rule, err := parse(suffix)
 		if err == nil && !rule.truncate && rule.length > maxMaskLength {
 			err = errors.New("a mask has at most 65536 characters")

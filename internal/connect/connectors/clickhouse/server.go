@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/connect/connectors/clickhouse/endpoint"
 	"barnabas/internal/connect/connectors/clickhouse/rowbinary"
 )
@@ -119,7 +119,7 @@ func isAtLeast(version string, year, month int) bool {
 
 // readSettings chooses the settings of inserts. It leaves out those that the sink can do without and the user may not change.
 func (c *catalog) readSettings(ctx context.Context, info *serverInfo) error {
-	names := append(slices.Sorted(maps.Keys(jsonDefaults())), rawTimes, blockRows, blockBytes, "deduplicate_insert")
+	names := append(sorting.Keys(jsonDefaults()), rawTimes, blockRows, blockBytes, "deduplicate_insert")
 	rows, err := endpoint.Query[settingRow](ctx, c.server, "SELECT name, value, changed, readonly, min, max FROM system.settings "+
 		"WHERE name IN ('"+strings.Join(names, "', '")+"')")
 	if err != nil {

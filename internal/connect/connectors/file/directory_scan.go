@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/base/sorting"
 )
 
 const (
@@ -105,7 +106,7 @@ func (s *directorySource) list(now time.Time) (map[string]bool, error) {
 		if err != nil {
 			return nil, err
 		}
-		slices.Sort(names)
+		sorting.Sort(names)
 		for _, name := range names {
 			if named[name] {
 				continue
@@ -174,12 +175,12 @@ func (s *directorySource) scan(ctx context.Context, batch connect.Batch) error {
 	if err != nil {
 		return err
 	}
-	files := slices.SortedFunc(maps.Values(s.files), func(a, b *listedFile) int {
+	files := sorting.SortedFunc(maps.Values(s.files), func(a, b *listedFile) int {
 		return cmp.Or(a.modified.Compare(b.modified), cmp.Compare(a.name, b.name))
 	})
 	// After a restart a file gets its cursor back. If it was rewritten it may have several,
 	// and one that fails its check gives way to the others in adopt.
-	slices.SortStableFunc(s.lost, func(a, b *cursor) int { return cmp.Compare(b.position, a.position) })
+	sorting.SortStableFunc(s.lost, func(a, b *cursor) int { return cmp.Compare(b.position, a.position) })
 	s.lost = slices.DeleteFunc(s.lost, func(c *cursor) bool {
 		f := s.files[c.id]
 		if f == nil || f.cursor != nil || !c.lost.IsZero() {
@@ -219,7 +220,7 @@ func (s *directorySource) scan(ctx context.Context, batch connect.Batch) error {
 
 // forget deletes the offsets of files that have been gone for too long, or are too many.
 func (s *directorySource) forget(batch connect.Batch, now time.Time) error {
-	slices.SortStableFunc(s.lost, func(a, b *cursor) int { return b.lost.Compare(a.lost) })
+	sorting.SortStableFunc(s.lost, func(a, b *cursor) int { return b.lost.Compare(a.lost) })
 	for n := len(s.lost); n > s.maxFiles || (n > 0 && now.Sub(s.lost[n-1].lost) > s.retention); n-- {
 		if err := batch.Mark(s.lost[n-1].partition, nil); err != nil {
 			return err
@@ -341,7 +342,7 @@ func (m *matcher) adopt(ctx context.Context, f *listedFile, candidates []*cursor
 	if f.losses == m.losses {
 		return nil
 	}
-	slices.SortFunc(candidates, func(a, b *cursor) int { return cmp.Compare(b.position, a.position) })
+	sorting.SortFunc(candidates, func(a, b *cursor) int { return cmp.Compare(b.position, a.position) })
 	for _, c := range candidates {
 		if c.lost.IsZero() || (m.files[c.id] == nil && !m.named[c.name]) {
 			continue

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/connect/secrets"
 )
 
@@ -31,7 +32,7 @@ func (m *masker) hide(text string, known []string) string {
 			escaped = append(escaped, pattern.FindAllString(text, -1)...)
 		}
 	}
-	slices.Sort(escaped)
+	sorting.Sort(escaped)
 	return secrets.HideIn(text, slices.Concat(known, slices.Compact(escaped)))
 }
 
@@ -44,7 +45,7 @@ func (m *masker) hideWords(text string, known []string) string {
 		forms := []string{secret}
 		if pattern := m.pattern(secret); pattern != nil {
 			forms = pattern.FindAllString(text, -1)
-			slices.Sort(forms)
+			sorting.Sort(forms)
 		}
 		for _, form := range slices.Compact(forms) {
 			text = hideWord(text, form)

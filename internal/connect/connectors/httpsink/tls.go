@@ -2,10 +2,10 @@ package httpsink
 
 import (
 	"log/slog"
-	"maps"
 	"net/url"
 	"slices"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/security/credentials/tlsconfig"
 )
 
@@ -28,7 +28,7 @@ func (c *connector) warnAboutTLS(log *slog.Logger) {
 		"ssl.keystore.location", "ssl.keystore.password", "ssl.keystore.type", "ssl.keystore.key", "ssl.keystore.certificate.chain", "ssl.key.password",
 	}
 	configured := false
-	for _, name := range slices.Sorted(maps.Keys(c.connection.tls)) {
+	for _, name := range sorting.Keys(c.connection.tls) {
 		if c.connection.tls[name] == "" {
 			continue
 		}

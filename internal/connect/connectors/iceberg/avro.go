@@ -8,13 +8,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 
 	"github.com/klauspost/compress/flate"
 	"github.com/klauspost/compress/s2"
 	"github.com/klauspost/compress/zstd"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/connect/convert/codec"
 	"barnabas/internal/formats/schemas/avro"
 )
@@ -309,7 +308,7 @@ func newAvroWriter(schema string, metadata map[string]string) (*avroWriter, erro
 	metadata["avro.schema"] = schema
 	metadata["avro.codec"] = "deflate"
 	var entries []string
-	for _, key := range slices.Sorted(maps.Keys(metadata)) {
+	for _, key := range sorting.Keys(metadata) {
 		entries = append(entries, key, metadata[key])
 	}
 	w.file = append(avro.FileHeader(entries...), w.marker...)

@@ -15,6 +15,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/base/retry"
+	"barnabas/internal/base/sorting"
 )
 
 var errStale = errors.New("another task has committed records of the same partitions, so this one reads again from the committed offsets; " +
@@ -319,7 +320,7 @@ func (l *layout) mergeable(kind *manifestKind, manifests []record) (small []reco
 	if int64(len(small)) < least || strings.EqualFold(l.properties["commit.manifest-merge.enabled"], "false") {
 		return nil
 	}
-	slices.SortStableFunc(small, func(a, b record) int { return cmp.Compare(a.number(listLength), b.number(listLength)) })
+	sorting.SortStableFunc(small, func(a, b record) int { return cmp.Compare(a.number(listLength), b.number(listLength)) })
 	var total int64
 	for i, m := range small {
 		size := m.number(listLength)

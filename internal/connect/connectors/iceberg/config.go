@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"net/url"
 	"slices"
 	"strings"
@@ -12,6 +11,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/base/java/javaregex"
+	"barnabas/internal/base/sorting"
 )
 
 // Plugins returns the Iceberg sink.
@@ -222,7 +222,7 @@ func (c *connector) parseTables(partitionBy string, properties map[string]string
 	}
 	c.defaults.branch = cmp.Or(c.defaults.branch, mainBranch)
 	c.perTable = map[string]*tableConfig{}
-	for _, key := range slices.Sorted(maps.Keys(properties)) {
+	for _, key := range sorting.Keys(properties) {
 		dot := strings.LastIndexByte(key, '.')
 		name := key[:max(dot, 0)]
 		value := properties[key]

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"barnabas/connect"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/connect/drivers/parquet"
 )
 
@@ -93,7 +94,7 @@ func (t *table) idColumnsFit(s *schema) bool {
 	if t.idColumns == nil || len(t.config.idColumns) > 0 || len(s.identifiers) == 0 {
 		return true
 	}
-	return slices.Equal(slices.Sorted(slices.Values(t.idColumns)), slices.Sorted(slices.Values(s.identifiers)))
+	return slices.Equal(sorting.Sorted(slices.Values(t.idColumns)), sorting.Sorted(slices.Values(s.identifiers)))
 }
 
 // usesRemovableSpec reports whether a pending manifest has another spec than the default. The REST

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +12,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/connect"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/connect/convert/textvalue"
 	"barnabas/internal/connect/drivers/parquet"
 	"barnabas/internal/connect/drivers/recreation"
@@ -143,7 +143,7 @@ func (s *sink) skipCommitted() {
 
 func (s *sink) tables() []*table {
 	tables := slices.Clone(s.static)
-	for _, name := range slices.Sorted(maps.Keys(s.byRoute)) {
+	for _, name := range sorting.Keys(s.byRoute) {
 		tables = append(tables, s.byRoute[name])
 	}
 	return tables
@@ -351,7 +351,7 @@ func (s *sink) relieve(ctx context.Context) error {
 	for _, t := range s.tables() {
 		open = append(open, t.openFiles()...)
 	}
-	slices.SortFunc(open, func(a, b *file) int { return cmp.Compare(b.charged, a.charged) })
+	sorting.SortFunc(open, func(a, b *file) int { return cmp.Compare(b.charged, a.charged) })
 	excess := s.buffered + s.held - s.memory*3/4
 	for ; excess > 0 && len(open) > 0; open = open[1:] {
 		f := open[0]

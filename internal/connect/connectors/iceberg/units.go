@@ -5,10 +5,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"slices"
 	"strings"
 
 	"barnabas/connect"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/connect/drivers/parquet"
 )
 
@@ -65,7 +65,7 @@ func (m *metadata) units() (units, error) {
 
 func (u units) property() string {
 	byUnit := map[string][]int{}
-	for _, id := range slices.Sorted(maps.Keys(u)) {
+	for _, id := range sorting.Keys(u) {
 		byUnit[u[id]] = append(byUnit[u[id]], id)
 	}
 	return jsonText(byUnit)

@@ -3,12 +3,11 @@ package jdbc
 import (
 	"context"
 	"log/slog"
-	"maps"
 	"net/url"
-	"slices"
 	"strings"
 
 	"barnabas/connect"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/connect/connectors/jdbc/dialect"
 	"barnabas/internal/connect/connectors/jdbc/dialect/mysql"
 	"barnabas/internal/connect/connectors/jdbc/dialect/postgres"
@@ -77,7 +76,7 @@ func (d *database) define(k *connect.Keys) {
 
 func (d *database) validate() (err error) {
 	text := d.url
-	for _, name := range slices.Sorted(maps.Keys(d.properties)) {
+	for _, name := range sorting.Keys(d.properties) {
 		separator := "?"
 		if strings.Contains(text, "?") {
 			separator = "&"

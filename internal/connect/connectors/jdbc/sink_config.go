@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/connect/connectors/jdbc/dialect"
 )
 
@@ -80,7 +81,7 @@ func (c *sinkConnector) validateSink() (err error) {
 	case c.pkMode == "kafka" && len(c.pkFields) != 3:
 		return connect.Invalid("pk.fields", "pk.mode=kafka needs three names: for the topic, the partition and the offset")
 	}
-	if len(slices.Compact(slices.Sorted(slices.Values(c.pkFields)))) != len(c.pkFields) {
+	if len(slices.Compact(sorting.Sorted(slices.Values(c.pkFields)))) != len(c.pkFields) {
 		return connect.Invalid("pk.fields", "a field is listed twice")
 	}
 	if c.db != nil && c.db.ReadOnly {

@@ -11,6 +11,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/base/java/javaregex"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/connect/connectors/jdbc/dialect"
 )
 
@@ -80,7 +81,7 @@ func (c *sourceConnector) selectTables(all []dialect.TableName) (tables []dialec
 	if len(tables) == 0 {
 		return nil, errNoTables
 	}
-	slices.SortFunc(tables, func(a, b dialect.TableName) int {
+	sorting.SortFunc(tables, func(a, b dialect.TableName) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Schema, b.Schema))
 	})
 	for i := 1; i < len(tables); i++ {

@@ -8,6 +8,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/connect"
+	"barnabas/internal/base/sorting"
 )
 
 const (
@@ -95,7 +96,7 @@ func (c *checkpointConnector) discover(ctx context.Context, source *client.Admin
 			groups = append(groups, group)
 		}
 	})
-	slices.Sort(groups)
+	sorting.Sort(groups)
 	return groups, err
 }
 

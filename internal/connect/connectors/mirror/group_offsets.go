@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 )
 
 // commitOffsets commits the current checkpoints as the groups' offsets in the target.
@@ -34,7 +35,7 @@ func (t *checkpointTask) commitOffsets(ctx context.Context) error {
 		byGroup[key.group][key.TopicPartition] = client.OffsetAndMetadata{Offset: c.downstream, Metadata: c.metadata}
 	}
 	var failures []error
-	for groups := range slices.Chunk(slices.Sorted(maps.Keys(byGroup)), groupsPerRequest) {
+	for groups := range slices.Chunk(sorting.Keys(byGroup), groupsPerRequest) {
 		all, err := t.targetAdmin.ListOffsetsOfGroups(ctx, groups...)
 		failures = append(failures, err)
 		for group, present := range all {

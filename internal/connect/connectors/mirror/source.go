@@ -3,14 +3,13 @@ package mirror
 import (
 	"context"
 	"errors"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"barnabas/client"
 	"barnabas/connect"
+	"barnabas/internal/base/sorting"
 )
 
 const partitionsKey = "task.assigned.partitions"
@@ -96,7 +95,7 @@ func (c *sourceConnector) Plan(ctx context.Context, maxTasks int) (connect.Plan,
 		if err != nil {
 			return c.source.wrap(err)
 		}
-		for _, topic := range slices.Sorted(maps.Keys(counts)) {
+		for _, topic := range sorting.Keys(counts) {
 			for i := range counts[topic] {
 				partitions = append(partitions, topic+"-"+strconv.Itoa(i))
 			}

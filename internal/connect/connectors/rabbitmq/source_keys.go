@@ -3,13 +3,13 @@ package rabbitmq
 import (
 	"cmp"
 	"context"
-	"maps"
 	"math"
 	"slices"
 	"strings"
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -71,7 +71,7 @@ func (c *sourceConnector) checkTopics() error {
 	if err := kafka.CheckTopicName(c.topic); err != nil && c.topic != "" {
 		return connect.Invalid("kafka.topic", "%v", err)
 	}
-	for _, queue := range slices.Sorted(maps.Keys(c.topics)) {
+	for _, queue := range sorting.Keys(c.topics) {
 		if err := kafka.CheckTopicName(c.topics[queue]); err != nil {
 			return connect.Invalid(queueTopicsKey, "%v", err)
 		}
@@ -80,7 +80,7 @@ func (c *sourceConnector) checkTopics() error {
 }
 
 func (c *sourceConnector) checkQueues() error {
-	slices.Sort(c.queues)
+	sorting.Sort(c.queues)
 	c.queues = slices.Compact(c.queues)
 	if len(c.queues) == 0 {
 		return connect.Invalid(queueKey, "it names no queue")

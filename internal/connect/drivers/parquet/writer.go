@@ -2,12 +2,13 @@ package parquet
 
 import (
 	"encoding/binary"
-	"maps"
 	"slices"
 	"unsafe"
 
 	"github.com/parquet-go/parquet-go/encoding/thrift"
 	"github.com/parquet-go/parquet-go/format"
+
+	"barnabas/internal/base/sorting"
 )
 
 const (
@@ -131,7 +132,7 @@ func (w *Writer) Close(metadata map[string]string) ([][]byte, error) {
 		// Apache's readers ignore the bounds of strings unless they can parse this.
 		CreatedBy:    "barnabas version 1.0.0 (build 1)",
 		ColumnOrders: slices.Repeat([]format.ColumnOrder{{Value: &format.TypeDefinedOrder{}}}, len(w.chunks))}
-	for _, key := range slices.Sorted(maps.Keys(metadata)) {
+	for _, key := range sorting.Keys(metadata) {
 		m.KeyValueMetadata = append(m.KeyValueMetadata, format.KeyValue{Key: key, Value: metadata[key]})
 	}
 	footer, err := thrift.Marshal(new(thrift.CompactProtocol), &m)

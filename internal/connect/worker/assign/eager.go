@@ -1,12 +1,16 @@
 package assign
 
-import "slices"
+import (
+	"slices"
+
+	"barnabas/internal/base/sorting"
+)
 
 // Eager deals out the connectors and then the tasks in turn, and returns a Change for each member.
 // The members must have stopped all jobs.
 func Eager(members []Member, configured []Job) []Change {
 	changes := make([]Change, len(members))
-	sorted := slices.SortedFunc(slices.Values(configured), Compare)
+	sorted := sorting.SortedFunc(slices.Values(configured), Compare)
 	next := 0
 	for _, tasks := range []bool{false, true} {
 		for _, job := range sorted {

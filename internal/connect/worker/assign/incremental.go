@@ -2,9 +2,10 @@ package assign
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"time"
+
+	"barnabas/internal/base/sorting"
 )
 
 // Memory is what a leader keeps from one round to the next. The zero value is that of a new leader.
@@ -62,14 +63,14 @@ func Incremental(round Round, previous Memory) Outcome {
 		place(shares, tasks, ofKind)
 	}
 	for _, s := range shares {
-		change := Change{Revoked: slices.SortedFunc(slices.Values(s.revoked), Compare)}
+		change := Change{Revoked: sorting.SortedFunc(slices.Values(s.revoked), Compare)}
 		for _, job := range s.jobs {
 			out.Memory.owners[job] = s.URL
 			if reported[job] == nil {
 				change.Jobs = append(change.Jobs, job)
 			}
 		}
-		slices.SortFunc(change.Jobs, Compare)
+		sorting.SortFunc(change.Jobs, Compare)
 		out.Changes = append(out.Changes, change)
 	}
 	return out
@@ -83,7 +84,7 @@ func keepReported(shares []*share, configured []Job) (reported map[Job]*share, u
 		reported[job] = nil
 	}
 	for _, s := range shares {
-		for _, job := range slices.Compact(slices.SortedFunc(slices.Values(s.Jobs), Compare)) {
+		for _, job := range slices.Compact(sorting.SortedFunc(slices.Values(s.Jobs), Compare)) {
 			if owner, exists := reported[job]; exists && owner == nil {
 				reported[job] = s
 				s.jobs = append(s.jobs, job)
@@ -97,7 +98,7 @@ func keepReported(shares []*share, configured []Job) (reported map[Job]*share, u
 			unowned = append(unowned, job)
 		}
 	}
-	slices.SortFunc(unowned, Compare)
+	sorting.SortFunc(unowned, Compare)
 	return reported, unowned
 }
 
@@ -116,7 +117,7 @@ func (out *Outcome) recoverJobs(round Round, previous Memory, shares []*share, u
 		s.jobs = append(s.jobs, lost[s.URL]...)
 		delete(lost, s.URL)
 	}
-	for _, url := range slices.Sorted(maps.Keys(lost)) {
+	for _, url := range sorting.Keys(lost) {
 		deadline, waiting := previous.absent[url]
 		if !waiting {
 			deadline = round.Now.Add(round.MaxDelay)
@@ -148,7 +149,7 @@ func shedExcess(shares []*share, tasks bool, free []Job, reported map[Job]*share
 		loads[s] = s.load(tasks)
 		total += loads[s]
 	}
-	busiest := slices.SortedStableFunc(slices.Values(shares), func(a, b *share) int { return cmp.Compare(loads[b], loads[a]) })
+	busiest := sorting.SortedStableFunc(slices.Values(shares), func(a, b *share) int { return cmp.Compare(loads[b], loads[a]) })
 	for rank, s := range busiest {
 		excess := loads[s] - total/len(shares)
 		if rank < total%len(shares) {
@@ -184,7 +185,7 @@ func (s *share) shed(tasks bool, count int, reported map[Job]*share) []Job {
 			}
 		}
 	}
-	slices.SortStableFunc(candidates, func(a, b Job) int { return cmp.Compare(rank[b], rank[a]) })
+	sorting.SortStableFunc(candidates, func(a, b Job) int { return cmp.Compare(rank[b], rank[a]) })
 	for _, job := range candidates[:count] {
 		rank[job] = -1
 	}
@@ -206,7 +207,7 @@ func place(shares []*share, tasks bool, jobs []Job) {
 			}
 		}
 	}
-	slices.SortFunc(jobs, Compare)
+	sorting.SortFunc(jobs, Compare)
 	for _, job := range jobs {
 		best := 0
 		for i := range shares {

@@ -7,12 +7,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"unicode"
 
 	"barnabas/internal/base/properties"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/textfile"
 )
 
@@ -31,7 +31,7 @@ type Object map[string]json.RawMessage
 // Kafka, numbers and booleans count as their text.
 func (o Object) Patch() (map[string]*string, error) {
 	patch := make(map[string]*string, len(o))
-	for _, key := range slices.Sorted(maps.Keys(o)) {
+	for _, key := range sorting.Keys(o) {
 		text := string(o[key])
 		switch text[0] {
 		case '{', '[':
@@ -53,7 +53,7 @@ func (o Object) Patch() (map[string]*string, error) {
 func (o Object) Config() (map[string]string, error) {
 	patch, err := o.Patch()
 	config := make(map[string]string, len(patch))
-	for _, key := range slices.Sorted(maps.Keys(patch)) {
+	for _, key := range sorting.Keys(patch) {
 		if patch[key] == nil {
 			return nil, fmt.Errorf("the value of %q is null; leave the key out instead", key)
 		}

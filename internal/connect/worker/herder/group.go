@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/cloudclient"
 	"barnabas/internal/clientkit/groupmember"
 	"barnabas/internal/connect/worker/assign"
@@ -164,7 +165,7 @@ func (l *loop) join(snapshot *store.Snapshot) {
 	// The rest of the last assignment is sent too. It makes the metadata differ from that of the
 	// last join, without which the coordinator would not start a rebalance for a follower.
 	current := l.assignment
-	current.Change = assign.Change{Jobs: slices.SortedFunc(maps.Keys(l.owned), assign.Compare)}
+	current.Change = assign.Change{Jobs: sorting.KeysFunc(l.owned, assign.Compare)}
 	metadata := assign.Metadata{URL: l.URL, ConfigOffset: snapshot.Offset, Current: &current}
 	var offered []groupmember.Protocol
 	for version := versionOfProtocol(l.Group.Protocol); version >= assign.V0; version-- {

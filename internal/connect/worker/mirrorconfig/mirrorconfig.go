@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"barnabas/connect"
+	"barnabas/internal/base/sorting"
 )
 
 const javaPackage = "org.apache.kafka.connect.mirror."
@@ -93,7 +94,7 @@ func Parse(properties map[string]string, targets []string, plugins []connect.Plu
 
 func (p parser) clusters(targets []string) ([]string, error) {
 	clusters := strings.FieldsFunc(p.all["clusters"], func(r rune) bool { return r == ',' || r == ' ' || r == '\t' })
-	slices.Sort(clusters)
+	sorting.Sort(clusters)
 	clusters = slices.Compact(clusters)
 	if len(clusters) < 2 {
 		return nil, errors.New("clusters must list the aliases of at least two clusters")

@@ -8,9 +8,9 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"slices"
 	"sync"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/vfs"
 )
 
@@ -105,7 +105,7 @@ func encodeFile(records map[string][]byte) []byte {
 	b = append(binary.BigEndian.AppendUint32(b, capacity/4*3), "w\x08"...)
 	b = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(b, capacity), uint32(len(records)))
 	header := firstArray
-	for _, key := range slices.Sorted(maps.Keys(records)) {
+	for _, key := range sorting.Keys(records) {
 		for _, array := range [][]byte{[]byte(key), records[key]} {
 			b = append(binary.BigEndian.AppendUint32(append(b, header...), uint32(len(array))), array...)
 			header = laterArray

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"barnabas/connect"
+	"barnabas/internal/base/sorting"
 )
 
 // Connector is a connector's configuration as instances that one task can use.
@@ -111,7 +112,7 @@ type builder struct {
 }
 
 func (b *builder) warn() {
-	for _, name := range slices.Sorted(maps.Keys(b.config)) {
+	for _, name := range sorting.Keys(b.config) {
 		if strings.HasSuffix(name, ".plugin.version") {
 			b.report.Warnings = append(b.report.Warnings, name+" has no effect: a worker has one version of each plugin")
 		}
@@ -194,7 +195,7 @@ func converter[T any](b *builder, key string, kind Kind, worker map[string]strin
 	if strings.TrimSpace(from[key]) == "" {
 		from = worker
 		own = false
-		for _, name := range slices.Sorted(maps.Keys(under(b.config, prefix))) {
+		for _, name := range sorting.Keys(under(b.config, prefix)) {
 			b.report.Warnings = append(b.report.Warnings, prefix+name+" has no effect unless "+key+" is set beside it")
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"barnabas/connect"
+	"barnabas/internal/base/sorting"
 )
 
 // Kind is a role of a plugin, spelled as in the REST API.
@@ -59,7 +60,7 @@ func New(all []connect.Plugin) (*Registry, error) {
 		}
 		r.entries = append(r.entries, Entry{Plugin: p, Kinds: kinds})
 	}
-	slices.SortFunc(r.entries, func(a, b Entry) int { return strings.Compare(a.Name, b.Name) })
+	sorting.SortFunc(r.entries, func(a, b Entry) int { return strings.Compare(a.Name, b.Name) })
 	return r, nil
 }
 
@@ -115,7 +116,7 @@ func (r *Registry) Find(class string, kinds ...Kind) (Entry, error) {
 	case 1:
 		return short[0], nil
 	case 0:
-		slices.Sort(available)
+		sorting.Sort(available)
 		return Entry{}, fmt.Errorf("the class %s is not built into this worker, which cannot load Java plugins (run Apache Kafka's worker beside it for those); it has %s", class, strings.Join(slices.Compact(available), ", "))
 	}
 	return Entry{}, fmt.Errorf("the name %s fits both %s and %s; use the full class name", class, short[0].Name, short[1].Name)

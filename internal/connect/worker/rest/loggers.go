@@ -5,12 +5,12 @@ import (
 	"log/slog"
 	"maps"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"barnabas/internal/base/loglevel"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/httpd"
 )
 
@@ -115,7 +115,7 @@ func (l *Loggers) Set(logger, levelName string) []string {
 	if !effective {
 		l.Part("rest").Warn("the log level has no effect: the worker's loggers are root and those below barnabas.connect", "logger", logger)
 	}
-	slices.Sort(changed)
+	sorting.Sort(changed)
 	return changed
 }
 

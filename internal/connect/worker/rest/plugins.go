@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"barnabas/connect"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/connect/secrets"
 	"barnabas/internal/connect/worker/plugins"
 	"barnabas/internal/httpd"
@@ -77,7 +78,7 @@ func (a *API) pluginsOf(kind plugins.Kind) (list []pluginInfo) {
 			list = append(list, pluginInfo{Class: entry.Name, Type: kind, Version: entry.Version})
 		}
 	}
-	slices.SortFunc(list, func(a, b pluginInfo) int { return strings.Compare(a.Class, b.Class) })
+	sorting.SortFunc(list, func(a, b pluginInfo) int { return strings.Compare(a.Class, b.Class) })
 	return list
 }
 

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/connect/worker/assign"
 )
 
@@ -56,7 +57,7 @@ func (c *Connector) Fenced() bool { return c.FencedVersion >= c.TasksVersion }
 // Names returns the names of the connectors, sorted.
 func (s *Snapshot) Names() []string {
 	names := slices.AppendSeq([]string{}, maps.Keys(s.Connectors))
-	slices.Sort(names)
+	sorting.Sort(names)
 	return names
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"barnabas/internal/base/chans"
 	"barnabas/internal/base/retry"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/connect/worker/assign"
 )
 
@@ -194,7 +195,7 @@ func (s *Statuses) Topics(connector string) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	topics := slices.AppendSeq([]string{}, maps.Keys(s.topics[connector]))
-	slices.Sort(topics)
+	sorting.Sort(topics)
 	return topics
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -13,6 +12,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/connect"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/cloudclient"
 	"barnabas/internal/connect/worker/plugins"
 )
@@ -77,7 +77,7 @@ func (r *Runner) checkOverrides(c *plugins.Connector) {
 		properties map[string]string
 	}{{"producer.override.", c.Producer}, {"consumer.override.", c.Consumer}, {"admin.override.", c.Admin}} {
 		c.Report.Warnings = append(c.Report.Warnings, monitoringWarnings(overrides.prefix, overrides.properties)...)
-		for _, name := range slices.Sorted(maps.Keys(overrides.properties)) {
+		for _, name := range sorting.Keys(overrides.properties) {
 			key := overrides.prefix + name
 			if first == "" {
 				first = key

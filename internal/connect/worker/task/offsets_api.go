@@ -5,14 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"net/http"
-	"slices"
 	"strconv"
 
 	"barnabas/client"
 	"barnabas/connect"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/connect/worker/offsets"
 	"barnabas/internal/connect/worker/plugins"
 	"barnabas/internal/httpd"
@@ -56,7 +55,7 @@ func (r *Runner) Offsets(ctx context.Context, config map[string]string) (all []O
 	err = r.withConnector(config, func(c connector) error {
 		if c.Report.Kind == plugins.Source {
 			return r.withSourceOffsets(ctx, c, func(_ *sourceOffsets, set offsets.Set) error {
-				for _, id := range slices.Sorted(maps.Keys(set)) {
+				for _, id := range sorting.Keys(set) {
 					all = append(all, Offset{Partition: set[id].Partition, Offset: set[id].Offset})
 				}
 				return nil
@@ -64,7 +63,7 @@ func (r *Runner) Offsets(ctx context.Context, config map[string]string) (all []O
 		}
 		return r.withAdmin(r.adminProperties(&c.Settings), func(admin *client.Admin) error {
 			committed, err := admin.ListConsumerGroupOffsets(ctx, r.groupOf(c))
-			for _, p := range slices.SortedFunc(maps.Keys(committed), func(a, b client.TopicPartition) int {
+			for _, p := range sorting.KeysFunc(committed, func(a, b client.TopicPartition) int {
 				return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 			}) {
 				all = append(all, Offset{Partition: map[string]any{"kafka_topic": p.Topic, "kafka_partition": p.Partition}, Offset: map[string]any{"kafka_offset": committed[p].Offset}})

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
 	"barnabas/client"
 	"barnabas/connect"
 	"barnabas/internal/base/retry"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/cloudclient"
 	"barnabas/internal/clientopt"
 	"barnabas/internal/connect/worker/offsets"
@@ -433,7 +433,7 @@ func (s *source) Committed(partition connect.Position) connect.Position {
 func (s *source) CommittedPartitions() (all []connect.Position) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, id := range slices.Sorted(maps.Keys(s.committed)) {
+	for _, id := range sorting.Keys(s.committed) {
 		all = append(all, s.committed[id].Partition)
 	}
 	return all

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/formats/schemas/jsontree"
 )
 
@@ -304,7 +305,7 @@ func (p *printer) members(members []jsontree.Member) {
 func (p *printer) properties(source jsontree.Value, reserved func(string) bool) []jsontree.Member {
 	members := properties(source, reserved)
 	if p.sorted {
-		slices.SortFunc(members, func(a, b jsontree.Member) int { return strings.Compare(a.Name, b.Name) })
+		sorting.SortFunc(members, func(a, b jsontree.Member) int { return strings.Compare(a.Name, b.Name) })
 	}
 	return members
 }

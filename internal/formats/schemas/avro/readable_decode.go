@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"unicode/utf8"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/formats/schemas/jsontree"
 	"barnabas/internal/formats/schemas/limits"
 )
@@ -83,7 +84,7 @@ func (d *decoder) readableMap(n *Node, depth int) (exact bool, err error) {
 	if err := d.collection(n, depth, &keys); err != nil {
 		return false, err
 	}
-	slices.SortFunc(keys, bytes.Compare)
+	sorting.SortFunc(keys, bytes.Compare)
 	for i, key := range keys {
 		if !utf8.Valid(key) || (i > 0 && bytes.Equal(key, keys[i-1])) {
 			return false, nil

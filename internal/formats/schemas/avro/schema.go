@@ -7,11 +7,11 @@ package avro
 import (
 	"fmt"
 	"iter"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/formats/schemas/jsontree"
 	"barnabas/internal/formats/schemas/limits"
 )
@@ -194,7 +194,7 @@ func Parse(text string, references iter.Seq2[string, string], options Options) (
 // NewFault returns a reason why s parses only with Options.Lenient and which earlier does not share,
 // or "". So a schema can evolve with the invalid names and defaults that it already has.
 func (s *Schema) NewFault(earlier *Schema) string {
-	for _, fault := range slices.Sorted(maps.Keys(s.faults)) {
+	for _, fault := range sorting.Keys(s.faults) {
 		if !earlier.faults[fault] {
 			return fault
 		}

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf16"
+
+	"barnabas/internal/base/sorting"
 )
 
 // set holds ranges of characters, each with its first and last.
@@ -16,7 +18,7 @@ type set [][2]rune
 // sorted returns the same characters in ordered, separate ranges.
 func (s set) sorted() set {
 	var out set
-	for _, r := range slices.SortedFunc(slices.Values(s), func(a, b [2]rune) int { return cmp.Compare(a[0], b[0]) }) {
+	for _, r := range sorting.SortedFunc(slices.Values(s), func(a, b [2]rune) int { return cmp.Compare(a[0], b[0]) }) {
 		if n := len(out); n > 0 && r[0] <= out[n-1][1]+1 {
 			out[n-1][1] = max(out[n-1][1], r[1])
 		} else {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/formats/schemas/jsonformat"
 	"barnabas/internal/formats/schemas/jsontree"
 	"barnabas/internal/formats/schemas/limits"
@@ -135,7 +136,7 @@ func (c *checker) coversObject(r *node, t term) *problem {
 	if !c.spend(4 * len(names)) {
 		return nil
 	}
-	slices.Sort(names)
+	sorting.Sort(names)
 	names = slices.Compact(names)
 	for _, name := range names {
 		found.add(within("."+name, c.coversProperty(r, t, name)))
@@ -248,7 +249,7 @@ func (c *checker) coversDependency(d dependency, t term) *problem {
 			}
 		}
 	}
-	slices.Sort(present.required)
+	sorting.Sort(present.required)
 	present.required = slices.Compact(present.required)
 	var found problems
 	for alternative := range c.terms(t, nodes...) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/formats/schemas/jsontree"
 	"barnabas/internal/formats/schemas/limits"
 )
@@ -124,7 +125,7 @@ func parseNames(v jsontree.Value) ([]string, error) {
 		}
 		names = append(names, item.Text())
 	}
-	slices.Sort(names)
+	sorting.Sort(names)
 	return slices.Compact(names), expect(jsontree.Array, v)
 }
 

@@ -5,6 +5,8 @@ import (
 	"regexp/syntax"
 	"slices"
 	"unicode"
+
+	"barnabas/internal/base/sorting"
 )
 
 // maxSearchSteps bounds one search, so that a hard pair of patterns leaves budget for the rest.
@@ -147,7 +149,7 @@ func (b *budget) alphabet(automata []automaton) []rune {
 			}
 		}
 	}
-	slices.Sort(letters)
+	sorting.Sort(letters)
 	return slices.Compact(letters)
 }
 

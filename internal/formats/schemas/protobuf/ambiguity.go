@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"barnabas/internal/base/sorting"
 )
 
 // earlierMark ends the served text of a version that release 0.2 stored, if the text would not show that.
@@ -42,7 +44,7 @@ func hasSlots(text string, condition func([]slot) bool) bool {
 }
 
 func inJavaOrder(slots []slot) []slot {
-	return slices.SortedStableFunc(slices.Values(slots), func(a, b slot) int { return rank(a.implicit) - rank(b.implicit) })
+	return sorting.SortedStableFunc(slices.Values(slots), func(a, b slot) int { return rank(a.implicit) - rank(b.implicit) })
 }
 
 func countedDifferently(slots []slot) bool {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"barnabas/internal/base/sorting"
 )
 
 // Match is how well a stored schema stands for one that a client sends. A greater value is closer.
@@ -139,7 +141,7 @@ func comparisonKey(folded string, level keyLevel) string {
 		e.children = slices.DeleteFunc(e.children, func(child *element) bool {
 			return child.label == "weak" || (child.kind == oneofElement && len(child.children) == 0 && level != sameDeclarations)
 		})
-		slices.SortStableFunc(e.children, func(a, b *element) int {
+		sorting.SortStableFunc(e.children, func(a, b *element) int {
 			switch {
 			case a.kind != b.kind:
 				return cmp.Compare(a.kind, b.kind)

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/formats/schemas/limits"
 )
 
@@ -253,7 +254,7 @@ func (d *reducer) enum(e *element, scope string, taken map[string]bool) (clashes
 		if !numbers[0] {
 			e.children = append(e.children, &element{kind: valueElement, name: e.name + "_0" + syntheticSuffix})
 		}
-		slices.SortStableFunc(e.children, func(a, b *element) int { return rank(b.number == 0) - rank(a.number == 0) })
+		sorting.SortStableFunc(e.children, func(a, b *element) int { return rank(b.number == 0) - rank(a.number == 0) })
 	}
 	if !clashes {
 		maps.Copy(taken, names)

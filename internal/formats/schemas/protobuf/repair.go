@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/descriptorpb"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/formats/schemas/limits"
 )
 
@@ -205,7 +206,7 @@ func (r *resolver) normalize() {
 				}
 			}
 		}
-		slices.SortStableFunc(e.options, func(a, b option) int { return cmp.Compare(a.path[0], b.path[0]) })
+		sorting.SortStableFunc(e.options, func(a, b option) int { return cmp.Compare(a.path[0], b.path[0]) })
 		var first *element // the default value of an enum stays first
 		if values := e.all(valueElement); len(values) > 0 {
 			first = values[0]
@@ -216,7 +217,7 @@ func (r *resolver) normalize() {
 				oneof.number = min(oneof.number, f.number)
 			}
 		}
-		slices.SortStableFunc(e.children, func(a, b *element) int {
+		sorting.SortStableFunc(e.children, func(a, b *element) int {
 			order := cmp.Or(cmp.Compare(a.kind, b.kind), rank(b == first)-rank(a == first))
 			if a.kind <= reservedElement {
 				order = cmp.Or(order, cmp.Compare(a.name, b.name))

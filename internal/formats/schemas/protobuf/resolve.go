@@ -1,11 +1,12 @@
 package protobuf
 
 import (
-	"maps"
 	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"barnabas/internal/base/sorting"
 )
 
 // symbol is a declaration that a name can mean.
@@ -187,7 +188,7 @@ func (c *compiler) unimported() symbols {
 			add(path, builtinText(path))
 		}
 	}
-	for _, path := range slices.Sorted(maps.Keys(c.sources)) {
+	for _, path := range sorting.Keys(c.sources) {
 		add(path, c.sources[path])
 	}
 	return c.available

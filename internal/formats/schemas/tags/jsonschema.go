@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/formats/schemas/jsontree"
 )
 
@@ -41,7 +42,7 @@ func hasAny(schema jsontree.Value, keywords ...string) bool {
 }
 
 func combination(step string, schema jsontree.Value, branches []*shape) *shape {
-	slices.SortStableFunc(branches, compareShapes)
+	sorting.SortStableFunc(branches, compareShapes)
 	return &shape{kind: "combined", schema: schema, step: step, parts: branches, order: [][]string{{step}}}
 }
 
@@ -97,7 +98,7 @@ func textsOf(v jsontree.Value) (texts []string) {
 	if v != nil && v.Kind() < jsontree.Array {
 		texts = append(texts, v.Text())
 	}
-	slices.Sort(texts)
+	sorting.Sort(texts)
 	return texts
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/bufbuild/protocompile/parser"
 	"github.com/bufbuild/protocompile/reporter"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/formats/schemas/limits"
 )
 
@@ -205,7 +206,7 @@ func (f *protoFile) edited() string {
 			spans = append(spans, owner.old...)
 		}
 	}
-	slices.SortStableFunc(spans, func(a, b span) int { return a.from - b.from })
+	sorting.SortStableFunc(spans, func(a, b span) int { return a.from - b.from })
 	var text strings.Builder
 	done := 0
 	for _, s := range spans {

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"barnabas/internal/base/immut"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/protocol/kafka"
 )
@@ -68,11 +69,11 @@ func controllerFrom(r *metarec.RegisterControllerRecord) *metarec.RegisterContro
 // sortedEndpoints and sortedFeatures put lists into order of name, for Apache Kafka
 // writes them in the order of hash maps.
 func sortedEndpoints(e []metarec.BrokerEndpoint) []metarec.BrokerEndpoint {
-	return slices.SortedStableFunc(slices.Values(e), func(a, b metarec.BrokerEndpoint) int { return cmp.Compare(a.Name, b.Name) })
+	return sorting.SortedStableFunc(slices.Values(e), func(a, b metarec.BrokerEndpoint) int { return cmp.Compare(a.Name, b.Name) })
 }
 
 func sortedFeatures(f []metarec.SupportedFeature) []metarec.SupportedFeature {
-	return slices.SortedStableFunc(slices.Values(f), func(a, b metarec.SupportedFeature) int { return cmp.Compare(a.Name, b.Name) })
+	return sorting.SortedStableFunc(slices.Values(f), func(a, b metarec.SupportedFeature) int { return cmp.Compare(a.Name, b.Name) })
 }
 
 // Active says whether the broker may lead: neither fenced nor about to stop.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"barnabas/internal/base/immut"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/protocol/kafka"
 )
@@ -17,7 +18,7 @@ func Diff(old, next *Image) *Delta {
 		d.Features = append(d.Features, kafka.FeatureMetadataVersion)
 	}
 	d.Features = append(d.Features, diffKeys(old.Features.Levels, next.Features.Levels, same[int16], cmp.Compare)...)
-	slices.Sort(d.Features)
+	sorting.Sort(d.Features)
 	d.Brokers = diffKeys(old.Cluster.Brokers, next.Cluster.Brokers, (*Broker).equal, cmp.Compare)
 	d.Controllers = diffKeys(old.Cluster.Controllers, next.Cluster.Controllers, sameController, cmp.Compare)
 	d.Configs = diffKeys(old.Configs.byResource, next.Configs.byResource, sameValues[string], compareResource)
@@ -34,7 +35,7 @@ func Diff(old, next *Image) *Delta {
 		}
 		d.Topics = append(d.Topics, change)
 	}
-	slices.SortFunc(d.Topics, compareChanges)
+	sorting.SortFunc(d.Topics, compareChanges)
 	return d
 }
 
@@ -79,7 +80,7 @@ func diffKeys[K, V any](a, b immut.Map[K, V], equal func(V, V) bool, compare fun
 			out = append(out, k)
 		}
 	}
-	slices.SortFunc(out, compare)
+	sorting.SortFunc(out, compare)
 	return out
 }
 

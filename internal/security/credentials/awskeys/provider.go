@@ -5,9 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
-	"slices"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -19,6 +17,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/credentials/stscreds"
 	"github.com/aws/aws-sdk-go-v2/service/sts"
 	ststypes "github.com/aws/aws-sdk-go-v2/service/sts/types"
+
+	"barnabas/internal/base/sorting"
 )
 
 // renewalMargin is how long before their end temporary credentials are replaced.
@@ -88,7 +88,7 @@ func assumeRole(service *sts.Client, role Role) aws.CredentialsProvider {
 			o.ExternalID = new(role.ExternalID)
 		}
 		o.Duration = role.Duration
-		for _, name := range slices.Sorted(maps.Keys(role.Tags)) {
+		for _, name := range sorting.Keys(role.Tags) {
 			o.Tags = append(o.Tags, ststypes.Tag{Key: new(name), Value: new(role.Tags[name])})
 		}
 	})

@@ -14,6 +14,7 @@ import (
 	"github.com/jcmturner/gokrb5/v8/types"
 
 	"barnabas/internal/base/posix"
+	"barnabas/internal/base/sorting"
 )
 
 // keytabEntry is one long-term key.
@@ -55,7 +56,7 @@ func parseKeytab(data []byte) (entries []keytabEntry, err error) {
 	if file.short {
 		return nil, errors.New("it is truncated")
 	}
-	slices.SortStableFunc(entries, func(a, b keytabEntry) int { return cmp.Compare(b.version, a.version) })
+	sorting.SortStableFunc(entries, func(a, b keytabEntry) int { return cmp.Compare(b.version, a.version) })
 	return entries, nil
 }
 
@@ -141,7 +142,7 @@ func (k *keytab) selectKeys(all []keytabEntry) (usable []keytabEntry, err error)
 	case len(all) == 0:
 		return nil, errors.New("it has no keys")
 	}
-	slices.Sort(others)
+	sorting.Sort(others)
 	others = slices.Compact(others)
 	return nil, fmt.Errorf("it has no key of %s, but keys of %q", k.principal, others[:min(len(others), 5)])
 }

@@ -6,10 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"net"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -18,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 
 	"barnabas/internal/base/posix"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/textfile"
 	"barnabas/internal/security/credentials/jaas"
 	"barnabas/internal/security/credentials/kerberos"
@@ -70,7 +69,7 @@ func ReadKerberos(v, options props.Map) (k Kerberos, err error) {
 
 // KerberosWarnings names the options of a Krb5LoginModule that have no effect although they ask for one.
 func KerberosWarnings(options props.Map) (warnings []string) {
-	for _, name := range slices.Sorted(maps.Keys(options)) {
+	for _, name := range sorting.Keys(options) {
 		why := ""
 		switch name {
 		case "principal", "serviceName", "useKeyTab", "useTicketCache", "isInitiator":

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/httpd"
 	"barnabas/internal/protocol/adminconn"
@@ -74,7 +75,7 @@ func listACLs(r *backend.Request) (any, error) {
 
 // merged sorts ACLs of one operation each, and joins those that differ only in the operation.
 func merged(all []ACL) []ACL {
-	slices.SortFunc(all, func(a, b ACL) int { return cmp.Or(compareACLs(a, b), cmp.Compare(a.Operations[0], b.Operations[0])) })
+	sorting.SortFunc(all, func(a, b ACL) int { return cmp.Or(compareACLs(a, b), cmp.Compare(a.Operations[0], b.Operations[0])) })
 	rows := []ACL{}
 	for _, a := range all {
 		if last := len(rows) - 1; last >= 0 && compareACLs(rows[last], a) == 0 {

@@ -2,10 +2,10 @@ package access
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/console/backend"
@@ -22,7 +22,7 @@ type Quota struct {
 
 // names orders entities: by type, and a default before the names.
 func (q Quota) names() (names []string) {
-	for _, kind := range slices.Backward(slices.Sorted(maps.Keys(q.Entity))) {
+	for _, kind := range slices.Backward(sorting.Keys(q.Entity)) {
 		names = append(names, kind, *cmp.Or(q.Entity[kind], new("")))
 	}
 	return names
@@ -43,7 +43,7 @@ func listQuotas(r *backend.Request) (any, error) {
 			quotas = append(quotas, q)
 		}
 	}
-	slices.SortFunc(quotas, func(a, b Quota) int { return slices.Compare(a.names(), b.names()) })
+	sorting.SortFunc(quotas, func(a, b Quota) int { return slices.Compare(a.names(), b.names()) })
 	return backend.Page(r, quotas)
 }
 
@@ -52,7 +52,7 @@ func setQuota(r *backend.Request, q Quota) (any, error) {
 		return nil, httpd.Errorf(400, "A quota needs an entity and at least one limit.")
 	}
 	change := client.QuotaChange{Entity: q.Entity}
-	for _, key := range slices.Sorted(maps.Keys(q.Values)) {
+	for _, key := range sorting.Keys(q.Values) {
 		change.Ops = append(change.Ops, client.QuotaOp{Key: key, Value: q.Values[key]})
 	}
 	return nil, adminops.FirstCause(r.Admin.AlterClientQuotas(r.Context(), change))

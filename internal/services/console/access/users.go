@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/httpd"
 	"barnabas/internal/security/scram"
@@ -32,7 +33,7 @@ func describeUsers(r *backend.Request, names ...string) ([]User, error) {
 		for _, c := range d.Credentials {
 			u.Credentials = append(u.Credentials, Credential{Mechanism: c.Mechanism, Iterations: c.Iterations})
 		}
-		slices.SortFunc(u.Credentials, func(a, b Credential) int { return cmp.Compare(a.Mechanism, b.Mechanism) })
+		sorting.SortFunc(u.Credentials, func(a, b Credential) int { return cmp.Compare(a.Mechanism, b.Mechanism) })
 		users = append(users, u)
 	}
 	return users, adminops.FirstCause(err)
@@ -44,7 +45,7 @@ func listUsers(r *backend.Request) (any, error) {
 		return nil, err
 	}
 	users = slices.DeleteFunc(users, func(u User) bool { return !matches(r, u.Name) })
-	slices.SortFunc(users, func(a, b User) int { return cmp.Compare(a.Name, b.Name) })
+	sorting.SortFunc(users, func(a, b User) int { return cmp.Compare(a.Name, b.Name) })
 	return backend.Page(r, users)
 }
 

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"context"
 	"path"
-	"slices"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 )
 
 // Setting is the effective value of a configuration key.
@@ -36,7 +36,7 @@ func (s *Session) Settings(ctx context.Context, of client.ConfigResource) ([]Set
 		}
 		settings = append(settings, setting)
 	}
-	slices.SortFunc(settings, func(a, b Setting) int { return cmp.Compare(a.Name, b.Name) })
+	sorting.SortFunc(settings, func(a, b Setting) int { return cmp.Compare(a.Name, b.Name) })
 	return settings, nil
 }
 

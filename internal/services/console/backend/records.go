@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/httpd"
 )
@@ -71,7 +72,7 @@ func (s *Session) ReadSelected(ctx context.Context, topic kmsg.MetadataResponseT
 	compare := func(a, b Source) int {
 		return cmp.Or(cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Offset, b.Offset))
 	}
-	sources = slices.CompactFunc(slices.SortedFunc(slices.Values(sources), compare), func(a, b Source) bool { return compare(a, b) == 0 })
+	sources = slices.CompactFunc(sorting.SortedFunc(slices.Values(sources), compare), func(a, b Source) bool { return compare(a, b) == 0 })
 	found, err := s.readRecords(ctx, topic, sources, isolation)
 	if err != nil {
 		return nil, err

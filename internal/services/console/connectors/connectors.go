@@ -7,13 +7,12 @@ package connectors
 
 import (
 	"cmp"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"barnabas/internal/base/retry"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/console/backend"
 )
@@ -134,7 +133,7 @@ func list(r *backend.Request) (any, error) {
 	}
 	out := List{Connectors: len(all)}
 	rows := []Row{}
-	for _, name := range slices.Sorted(maps.Keys(all)) {
+	for _, name := range sorting.Keys(all) {
 		c := all[name]
 		row := Row{Name: name, Type: cmp.Or(c.Status.Type, c.Info.Type), Class: c.Info.Config[classKey], State: cmp.Or(c.Status.Connector.State, "UNASSIGNED"), Tasks: len(c.Status.Tasks)}
 		for _, task := range c.Status.Tasks {
@@ -203,7 +202,7 @@ func describe(r *backend.Request, path string) (any, error) {
 	}
 	c := Connector{Type: stored.Type, Connector: s.Connector, Tasks: append([]Instance{}, s.Tasks...), Config: secrets.mask(stored.Config),
 		Topics: append([]string{}, used[r.Query("name")].Topics...)}
-	slices.Sort(c.Topics)
+	sorting.Sort(c.Topics)
 	clean := func(i *Instance) {
 		i.Trace = secrets.scrub(stored.Config, i.Trace)
 		i.Trace = strings.ToValidUTF8(i.Trace[:min(len(i.Trace), maxTraceBytes)], "")

@@ -3,13 +3,12 @@ package copying
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/services/console/backend"
 )
@@ -37,7 +36,7 @@ func (p *plan) preview(ctx context.Context, s *backend.Session) Preview {
 			byTopic[step.ToTopic] = append(byTopic[step.ToTopic], step)
 		}
 	}
-	for _, topic := range slices.Sorted(maps.Keys(byTopic)) {
+	for _, topic := range sorting.Keys(byTopic) {
 		if topic == *p.source.Topic {
 			out.Warnings = append(out.Warnings, fmt.Sprintf("The records are written to %s, the topic that already has them.", topic))
 		}

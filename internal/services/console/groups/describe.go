@@ -3,13 +3,13 @@ package groups
 import (
 	"cmp"
 	"errors"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"barnabas/client"
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/clientkit/groupadmin"
 	"barnabas/internal/services/console/backend"
@@ -122,7 +122,7 @@ func describe(r *backend.Request) (any, error) {
 	g.Findings = findings(g, stuck)
 	g.PartitionCount = len(g.Partitions)
 	if g.PartitionCount > maxPartitions {
-		slices.SortStableFunc(g.Partitions, func(a, b Partition) int { return cmp.Compare(ptr.Value(b.Lag), ptr.Value(a.Lag)) })
+		sorting.SortStableFunc(g.Partitions, func(a, b Partition) int { return cmp.Compare(ptr.Value(b.Lag), ptr.Value(a.Lag)) })
 		g.Partitions = g.Partitions[:maxPartitions]
 	}
 	return g, nil
@@ -177,7 +177,7 @@ func logBounds(r *backend.Request, partitions []client.TopicPartition) (starts, 
 
 // membersOf returns the members, sorted, and enters the index of each partition's owner.
 func membersOf(d groupDescription, owners map[client.TopicPartition]int) []Member {
-	slices.SortFunc(d.Members, func(a, b client.MemberDescription) int {
+	sorting.SortFunc(d.Members, func(a, b client.MemberDescription) int {
 		return cmp.Or(cmp.Compare(a.ClientID, b.ClientID), cmp.Compare(a.MemberID, b.MemberID))
 	})
 	members := make([]Member, len(d.Members))

@@ -10,6 +10,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/workers"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/clientkit/groupadmin"
@@ -115,7 +116,7 @@ func (row Row) matches(text, topic, state string) bool {
 }
 
 func sortRows(rows []Row, key string) {
-	slices.SortStableFunc(rows, func(a, b Row) int {
+	sorting.SortStableFunc(rows, func(a, b Row) int {
 		switch key {
 		case "state":
 			return cmp.Compare(a.State, b.State)
@@ -150,7 +151,7 @@ func (gr groupReader) snapshot(ctx context.Context) (snapshot, error) {
 	if err != nil && len(listed) == 0 {
 		return snapshot{}, err
 	}
-	slices.SortFunc(listed, func(a, b client.GroupListing) int { return cmp.Compare(a.GroupID, b.GroupID) })
+	sorting.SortFunc(listed, func(a, b client.GroupListing) int { return cmp.Compare(a.GroupID, b.GroupID) })
 	all := snapshot{rows: make([]Row, len(listed)), warning: adminops.ErrorOtherThan(err)}
 	for i, g := range listed {
 		all.rows[i] = Row{ID: g.GroupID, Type: cmp.Or(g.Type, "Classic"), Protocol: g.Protocol, State: g.State, Topics: []string{}}
@@ -308,6 +309,6 @@ func topicsOf(committed client.Offsets, members []client.MemberDescription) []st
 			topics = append(topics, p.Topic)
 		}
 	}
-	slices.Sort(topics)
+	sorting.Sort(topics)
 	return slices.Clone(slices.Compact(topics))
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/console/backend"
 )
@@ -164,8 +165,8 @@ func (rd *reader) choosePartitions() {
 			rd.partitions = append(rd.partitions, client.TopicPartition{Topic: rd.topic, Partition: p.Partition})
 		}
 	}
-	slices.Sort(u.Offline)
-	slices.Sort(u.Unsearched)
+	sorting.Sort(u.Offline)
+	sorting.Sort(u.Unsearched)
 }
 
 // connect creates the consumer, with the query's isolation level. Offsets are looked up with it too,

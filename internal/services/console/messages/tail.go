@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/services/console/backend"
 )
 
@@ -184,8 +185,8 @@ func (f *follower) checkTopicIfDue(r *backend.Request) error {
 			u.Unsearched = append(u.Unsearched, p.Partition)
 		}
 	}
-	slices.Sort(u.Offline)
-	slices.Sort(u.Unsearched)
+	sorting.Sort(u.Offline)
+	sorting.Sort(u.Unsearched)
 	return nil
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/httpd"
 	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/services/console/backend"
@@ -73,7 +74,7 @@ func newQuorum(p kmsg.DescribeQuorumResponseTopicPartition) *quorum {
 		}
 		q.Members = append(q.Members, m)
 	}
-	slices.SortStableFunc(q.Members, func(a, b quorumMember) int { return cmp.Compare(a.ID, b.ID) })
+	sorting.SortStableFunc(q.Members, func(a, b quorumMember) int { return cmp.Compare(a.ID, b.ID) })
 	return q
 }
 

@@ -17,6 +17,7 @@ import (
 
 	"barnabas/internal/backup/status"
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/console/backend"
@@ -119,7 +120,7 @@ func summarize(metadata *kmsg.MetadataResponse) *cluster {
 		}
 	}
 	c.Brokers = slices.AppendSeq([]*broker{}, maps.Values(brokers))
-	slices.SortFunc(c.Brokers, func(a, b *broker) int { return cmp.Compare(a.ID, b.ID) })
+	sorting.SortFunc(c.Brokers, func(a, b *broker) int { return cmp.Compare(a.ID, b.ID) })
 	return c
 }
 
@@ -155,7 +156,7 @@ func mapReplicas(topics []kmsg.MetadataResponseTopic, filter string) (chosen []p
 	}
 	chosen = append([]placement{}, slices.Concat(byRank[:]...)...)
 	chosen = chosen[:min(len(chosen), maxMapped)]
-	slices.SortFunc(chosen, func(a, b placement) int {
+	sorting.SortFunc(chosen, func(a, b placement) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	return chosen, matching

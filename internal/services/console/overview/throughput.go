@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/services/console/backend"
 )
@@ -106,7 +107,7 @@ func (h *history) add(now reading, topics []kmsg.MetadataResponseTopic) throughp
 			busiest = append(busiest, topicRate{Topic: *t.Topic, Records: total})
 		}
 	}
-	slices.SortStableFunc(busiest, func(a, b topicRate) int { return cmp.Compare(b.Records, a.Records) })
+	sorting.SortStableFunc(busiest, func(a, b topicRate) int { return cmp.Compare(b.Records, a.Records) })
 	kept := h.rates.Samples[max(0, len(h.rates.Samples)+1-maxSamples):]
 	h.last = now
 	h.rates = throughput{Samples: append(slices.Clip(kept), s), Busiest: slices.Clone(busiest[:min(len(busiest), maxBusiest)])}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/clientkit/balance"
 	"barnabas/internal/clientkit/balance/plan"
@@ -122,7 +123,7 @@ func start(r *backend.Request, body Start) (any, error) {
 	}
 	moves := make([]plan.Move, len(body.Moves))
 	for i, m := range body.Moves {
-		if distinct := slices.Compact(slices.Sorted(slices.Values(m.To))); len(m.To) == 0 || len(distinct) != len(m.To) {
+		if distinct := slices.Compact(sorting.Sorted(slices.Values(m.To))); len(m.To) == 0 || len(distinct) != len(m.To) {
 			return nil, httpd.Errorf(400, "The partition %s-%d needs at least one broker, and none twice.", m.Topic, m.Partition)
 		}
 		moves[i] = plan.Move{Partition: plan.Partition{Topic: m.Topic, Number: m.Partition, Replicas: m.From}, Target: m.To}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/balance"
 	"barnabas/internal/services/console/backend"
 )
@@ -87,7 +88,7 @@ func status(r *backend.Request) (any, error) {
 		out.Bytes = out.Bytes + row.Bytes
 		out.Copied = out.Copied + row.Copied
 	}
-	slices.SortFunc(rows, func(a, b Running) int {
+	sorting.SortFunc(rows, func(a, b Running) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
 	page, err := backend.Page(r, rows)

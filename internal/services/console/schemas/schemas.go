@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/workers"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/console/backend"
@@ -112,7 +113,7 @@ func list(r *backend.Request) (any, error) {
 	}
 	text := strings.ToLower(r.Query("q"))
 	names = slices.DeleteFunc(names, func(name string) bool { return !strings.Contains(strings.ToLower(name), text) })
-	slices.Sort(names)
+	sorting.Sort(names)
 	page, err := backend.Page(r, names)
 	if err != nil {
 		return nil, err

@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"encoding/json"
 	"maps"
-	"slices"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/console/backend"
 )
@@ -125,5 +125,5 @@ func (s subject) removeLevel() error {
 		reason = "The registry refuses to remove only the level: " + strings.TrimSuffix(err.Error(), ".") + "."
 	}
 	return httpd.Errorf(409, "%s Deleting the subject's configuration with the registry's API would also remove %s. Choose a level instead.",
-		reason, strings.Join(slices.Sorted(maps.Keys(before.others)), ", "))
+		reason, strings.Join(sorting.Keys(before.others), ", "))
 }

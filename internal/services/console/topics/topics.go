@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/httpd"
 	"barnabas/internal/protocol/kafka"
@@ -121,7 +122,7 @@ func list(r *backend.Request) (any, error) {
 	default:
 		return nil, httpd.Errorf(400, "sort must be name, partitions, replicas or size.")
 	}
-	slices.SortFunc(rows, func(a, b summary) int { return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Name, b.Name)) })
+	sorting.SortFunc(rows, func(a, b summary) int { return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Name, b.Name)) })
 	if r.Flag("desc") {
 		slices.Reverse(rows)
 	}
@@ -262,7 +263,7 @@ func describe(r *backend.Request, t kmsg.MetadataResponseTopic) (any, error) {
 			Bytes:    lookup(m.sizes, name, p.Partition),
 		})
 	}
-	slices.SortFunc(d.Rows, func(a, b partition) int { return cmp.Compare(a.ID, b.ID) })
+	sorting.SortFunc(d.Rows, func(a, b partition) int { return cmp.Compare(a.ID, b.ID) })
 	return d, nil
 }
 

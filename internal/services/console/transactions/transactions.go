@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/console/backend"
@@ -92,7 +93,7 @@ func list(r *backend.Request) (any, error) {
 			ids = append(ids, l.TransactionalID)
 		}
 	}
-	slices.Sort(ids)
+	sorting.Sort(ids)
 	if len(ids) > maxSorted {
 		page, err := backend.Page(r, ids)
 		if err != nil {
@@ -105,7 +106,7 @@ func list(r *backend.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	slices.SortStableFunc(rows, func(a, b Transaction) int { return cmp.Compare(uint64(a.StartedMs-1), uint64(b.StartedMs-1)) }) // 0 last
+	sorting.SortStableFunc(rows, func(a, b Transaction) int { return cmp.Compare(uint64(a.StartedMs-1), uint64(b.StartedMs-1)) }) // 0 last
 	return backend.Page(r, rows)
 }
 

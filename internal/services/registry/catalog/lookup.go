@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/formats/schemas"
 	"barnabas/internal/httpd"
 )
@@ -103,7 +104,7 @@ func (s *Snapshot) pinReferences(c *candidate) error {
 }
 
 func sortedReferences(references []Reference) []Reference {
-	return slices.Compact(slices.SortedFunc(slices.Values(references), func(a, b Reference) int {
+	return slices.Compact(sorting.SortedFunc(slices.Values(references), func(a, b Reference) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Subject, b.Subject), cmp.Compare(a.Version, b.Version))
 	}))
 }

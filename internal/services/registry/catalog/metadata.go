@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/formats/schemas"
 	"barnabas/internal/formats/schemas/tags"
 )
@@ -17,7 +18,7 @@ const reservedProperty = "confluent:reserved"
 // maxReservedProblems bounds the reasons about reserved fields in one response.
 const maxReservedProblems = 50
 
-func sortedSet(items []string) []string { return slices.Compact(slices.Sorted(slices.Values(items))) }
+func sortedSet(items []string) []string { return slices.Compact(sorting.Sorted(slices.Values(items))) }
 
 func (m *Metadata) property(name string) string {
 	if m == nil {

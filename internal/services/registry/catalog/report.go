@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"barnabas/internal/base/sorting"
 )
 
 // encodedProperty marks metadata whose sensitive properties Confluent's registry has encrypted.
@@ -94,7 +96,7 @@ func (s *Snapshot) settingProblems(scope string) (problems []string) {
 	if c.Level != "" && !slices.Contains(Levels(), string(c.Level)) {
 		problems = append(problems, fmt.Sprintf("the compatibility level %.100q is unknown", c.Level))
 	}
-	for _, name := range slices.Sorted(maps.Keys(c.members)) {
+	for _, name := range sorting.Keys(c.members) {
 		if !isSetting(name) && !absent(c.members[name]) && !slices.Contains([]string{"subject", "compatibilityLevel", "offset", "ts"}, name) {
 			problems = append(problems, fmt.Sprintf("the setting %.100q is unknown and has no effect", name))
 		}

@@ -12,6 +12,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/httpd"
 )
 
@@ -89,7 +90,7 @@ func hashedRules(text json.RawMessage) (b []byte) {
 	}
 	for _, r := range set.all() {
 		b = append(b, r.Name+r.Doc+r.Kind+r.Mode+r.Type+strings.Join(r.Tags, "")...)
-		for _, name := range slices.Sorted(maps.Keys(r.Params)) {
+		for _, name := range sorting.Keys(r.Params) {
 			b = append(b, name+r.Params[name]...)
 		}
 		b = append(b, r.Expr+r.OnSuccess+r.OnFailure...)

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/httpd"
 )
 
@@ -174,7 +175,7 @@ func (s *Snapshot) Referrers(v *Version, filter Filter) []*Version {
 // Contexts returns the names of all contexts.
 func (s *Snapshot) Contexts() []string {
 	names := slices.Concat([]string{DefaultContext}, s.contexts.Keys(), s.populations.Keys())
-	slices.Sort(names)
+	sorting.Sort(names)
 	return slices.Compact(names)
 }
 

@@ -6,11 +6,11 @@ import (
 	"crypto/md5"
 	"encoding/binary"
 	"encoding/json"
-	"maps"
 	"slices"
 	"strings"
 	"uuid"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/formats/schemas"
 	"barnabas/internal/formats/schemas/avro"
 	"barnabas/internal/formats/schemas/jsontree"
@@ -115,16 +115,16 @@ func (d *Definition) digestWith(rules []byte) []byte {
 	}
 	if m := d.Metadata; m != nil {
 		b = append(b, 1)
-		for _, key := range slices.Sorted(maps.Keys(m.Tags)) {
+		for _, key := range sorting.Keys(m.Tags) {
 			b = append(b, key...)
-			for _, tag := range slices.Sorted(slices.Values(m.Tags[key])) {
+			for _, tag := range sorting.Sorted(slices.Values(m.Tags[key])) {
 				b = append(b, tag...)
 			}
 		}
-		for _, key := range slices.Sorted(maps.Keys(m.Properties)) {
+		for _, key := range sorting.Keys(m.Properties) {
 			b = append(append(b, key...), m.Properties[key]...)
 		}
-		for _, name := range slices.Sorted(slices.Values(m.Sensitive)) {
+		for _, name := range sorting.Sorted(slices.Values(m.Sensitive)) {
 			b = append(b, name...)
 		}
 	}

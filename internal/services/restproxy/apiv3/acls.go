@@ -13,6 +13,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/httpd"
 	"barnabas/internal/protocol/adminconn"
@@ -130,7 +131,7 @@ func (c call) listACLs() (any, error) {
 	for _, a := range acls {
 		found = append(found, c.aclData(a))
 	}
-	slices.SortFunc(found, func(a, b aclData) int { return cmp.Compare(a.Metadata.Self, b.Metadata.Self) })
+	sorting.SortFunc(found, func(a, b aclData) int { return cmp.Compare(a.Metadata.Self, b.Metadata.Self) })
 	result := listOf(c, "KafkaAcl", found)
 	result.Metadata.Self = c.aclURL(c.queryBinding())
 	return result, aclError(err)

@@ -6,6 +6,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/base/sorting"
 )
 
 type groupData struct {
@@ -57,7 +58,7 @@ func (c call) describeGroups() (groups []client.GroupDescription, err error) {
 			ids = append(ids, g.GroupID)
 		}
 	}
-	slices.Sort(ids)
+	sorting.Sort(ids)
 	if len(ids) > 0 {
 		var described map[string]client.GroupDescription
 		described, err = c.Admin.DescribeConsumerGroups(c.Context(), ids...)

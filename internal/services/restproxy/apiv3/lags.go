@@ -2,9 +2,9 @@ package apiv3
 
 import (
 	"cmp"
-	"slices"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/restproxy/backend"
 )
@@ -67,7 +67,7 @@ func (c call) lags() (found []lagData, err error) {
 			})
 		}
 	}
-	slices.SortStableFunc(found, func(a, b lagData) int { return cmp.Compare(b.Lag, a.Lag) })
+	sorting.SortStableFunc(found, func(a, b lagData) int { return cmp.Compare(b.Lag, a.Lag) })
 	return found, backend.IgnoreUnknownTopics(err)
 }
 

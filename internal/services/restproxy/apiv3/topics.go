@@ -3,14 +3,13 @@ package apiv3
 import (
 	"cmp"
 	"errors"
-	"maps"
-	"slices"
 	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/config"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/restproxy/backend"
@@ -74,7 +73,7 @@ func (c call) describeTopics(names []string) (topics []client.TopicDescription, 
 		return nil, nil
 	}
 	described, err := c.Admin.DescribeTopics(c.Context(), names...)
-	for _, name := range slices.Sorted(maps.Keys(described)) {
+	for _, name := range sorting.Keys(described) {
 		topics = append(topics, described[name])
 	}
 	return topics, backend.IgnoreUnknownTopics(err)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/grouprec"
 )
 
@@ -194,7 +195,7 @@ func (p *plan) internalTopics(topics []grouprec.TopologyTopic) []InternalTopic {
 	for _, topic := range topics {
 		out = append(out, p.internalTopic(topic))
 	}
-	slices.SortFunc(out, func(a, b InternalTopic) int { return strings.Compare(a.Name, b.Name) })
+	sorting.SortFunc(out, func(a, b InternalTopic) int { return strings.Compare(a.Name, b.Name) })
 	return out
 }
 
@@ -245,4 +246,4 @@ func summary(topics []string) string {
 	return fmt.Sprintf("%s and %d additional topics", strings.Join(topics[:shown], ", "), len(topics)-shown)
 }
 
-func sortedSet(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
+func sortedSet(names []string) []string { return slices.Compact(sorting.Sorted(slices.Values(names))) }

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/base/java"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/grouprec"
 )
 
@@ -112,7 +113,7 @@ func listed(t *grouprec.StreamsGroupTopologyValue) []*grouprec.Subtopology {
 
 func sortedByID(t *grouprec.StreamsGroupTopologyValue) []*grouprec.Subtopology {
 	subs := listed(t)
-	slices.SortStableFunc(subs, func(a, b *grouprec.Subtopology) int { return strings.Compare(a.SubtopologyID, b.SubtopologyID) })
+	sorting.SortStableFunc(subs, func(a, b *grouprec.Subtopology) int { return strings.Compare(a.SubtopologyID, b.SubtopologyID) })
 	return subs
 }
 

@@ -6,12 +6,12 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 
 	"go.mongodb.org/mongo-driver/v2/x/bsonx/bsoncore"
 
 	"barnabas/connect"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/connect/connectors/cdc"
 )
 
@@ -204,7 +204,7 @@ func (s *source) capturedCollections(ctx context.Context) (captured []listing, e
 			}
 		}
 	}
-	slices.SortFunc(captured, func(a, b listing) int { return compareIDs(a.id, b.id) })
+	sorting.SortFunc(captured, func(a, b listing) int { return compareIDs(a.id, b.id) })
 	return captured, nil
 }
 

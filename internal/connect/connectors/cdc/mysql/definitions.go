@@ -8,11 +8,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strings"
 
 	"barnabas/connect"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/connect/connectors/cdc"
 	"barnabas/internal/connect/connectors/cdc/mysql/binlog"
 	"barnabas/internal/connect/connectors/cdc/mysql/ddl"
@@ -195,7 +195,7 @@ func (s *storedTable) definition() (*definition, error) {
 // encodeDefinitions returns the text for an offset, or errDefinitionsTooLarge.
 func encodeDefinitions(tables map[cdc.TableID]*definition) (string, error) {
 	stored := []storedTable{}
-	for _, id := range slices.SortedFunc(maps.Keys(tables), compareNames) {
+	for _, id := range sorting.KeysFunc(tables, compareNames) {
 		if tables[id].table != nil {
 			stored = append(stored, storeTable(id, tables[id]))
 		}

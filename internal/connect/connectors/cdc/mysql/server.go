@@ -13,6 +13,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/base/retry"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/connect/connectors/cdc"
 	"barnabas/internal/connect/connectors/cdc/mysql/binlog"
 	"barnabas/internal/connect/connectors/cdc/mysql/ddl"
@@ -289,7 +290,7 @@ func (s *server) tables(c *session) (tables []cdc.TableID, err error) {
 			tables = append(tables, id)
 		}
 	}
-	slices.SortFunc(tables, compareNames)
+	sorting.SortFunc(tables, compareNames)
 	return tables, nil
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/connect/connectors/cdc"
 	"barnabas/internal/connect/connectors/cdc/mysql/binlog"
 	"barnabas/internal/connect/drivers/dbconn"
@@ -121,7 +122,7 @@ func (n *snapshot) openView(from *progress) (err error) {
 			n.queue = append(n.queue, id)
 		}
 	}
-	slices.SortFunc(n.queue, s.config.compareTables)
+	sorting.SortFunc(n.queue, s.config.compareTables)
 	n.skipCompleted()
 	s.log.Info("a snapshot starts", "position", n.start.String(), "tables", len(n.queue))
 	return nil

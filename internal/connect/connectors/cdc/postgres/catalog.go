@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/connect/connectors/cdc"
 	"barnabas/internal/connect/drivers/dbconn"
 )
@@ -160,7 +161,7 @@ func (c *connector) tables(ctx context.Context, s *session) (tables []*table, er
 			tables = append(tables, t)
 		}
 	}
-	slices.SortFunc(tables, func(a, b *table) int { return strings.Compare(a.id.String(), b.id.String()) })
+	sorting.SortFunc(tables, func(a, b *table) int { return strings.Compare(a.id.String(), b.id.String()) })
 	return tables, nil
 }
 
@@ -213,7 +214,7 @@ func (s *session) describe(ctx context.Context, oid int64) (attributes []attribu
 		attributes = append(attributes, attribute{name: r[0], typeOID: uint32(integer(r[1])), modifier: int32(integer(r[2])),
 			required: r[3] == "t", generated: r[4] == "t", expression: r[5], comment: r[6]})
 	}
-	slices.SortFunc(rows, func(a, b []string) int { return int(integer(a[7]) - integer(b[7])) })
+	sorting.SortFunc(rows, func(a, b []string) int { return int(integer(a[7]) - integer(b[7])) })
 	for _, r := range rows {
 		if r[7] != "" {
 			key = append(key, r[0])

@@ -4,11 +4,11 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/connect/connectors/cdc"
 )
 
@@ -304,7 +304,7 @@ func (s *source) reportCoverage(found findings, empty bool, operations []string)
 			s.log.Warn(warning, args...)
 		}
 	}
-	for _, warning := range slices.Sorted(maps.Keys(found)) {
+	for _, warning := range sorting.Keys(found) {
 		names := found[warning]
 		warn(warning, names, "publication", s.publication, "count", len(names), "tables", someNames(names))
 	}

@@ -3,10 +3,10 @@ package postgres
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/connect/connectors/cdc"
 )
 
@@ -76,6 +76,6 @@ func (s *source) renamedRoots() (names []string) {
 			names = append(names, t.renamedTo)
 		}
 	}
-	slices.Sort(names)
+	sorting.Sort(names)
 	return names
 }

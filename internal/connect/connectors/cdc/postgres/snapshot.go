@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/connect/connectors/cdc"
 	"barnabas/internal/connect/drivers/dbconn"
 )
@@ -96,7 +97,7 @@ func (n *snapshot) listTables(ctx context.Context) error {
 		}
 	}
 	n.tables = withoutOverlap(n.tables)
-	slices.SortStableFunc(n.tables, func(a, b *table) int { return ranks[a] - ranks[b] })
+	sorting.SortStableFunc(n.tables, func(a, b *table) int { return ranks[a] - ranks[b] })
 	for i, t := range n.tables {
 		if t.id.String() == n.from.table && n.complete == n.from.complete {
 			n.tables = n.tables[i:]

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"barnabas/connect"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/connect/drivers/mongoconn"
 )
 
@@ -67,8 +68,8 @@ func (c *connector) Define(k *connect.Keys) {
 // is preferred, and then the longest key.
 func (c *connector) splitOverrides(overrides map[string]string, names, topics []string) {
 	c.overrides = map[string]map[string]string{}
-	slices.SortFunc(names, func(a, b string) int { return len(b) - len(a) })
-	for _, property := range slices.Sorted(maps.Keys(overrides)) {
+	sorting.SortFunc(names, func(a, b string) int { return len(b) - len(a) })
+	for _, property := range sorting.Keys(overrides) {
 		var topic string
 		for _, name := range names {
 			before, found := strings.CutSuffix(property, "."+name)
@@ -89,7 +90,7 @@ func (c *connector) splitOverrides(overrides map[string]string, names, topics []
 
 // checkPlans compiles the settings that can be used. The defaults need not be complete if every topic has overrides.
 func (c *connector) checkPlans(topics []string) error {
-	used := slices.Sorted(maps.Keys(c.overrides))
+	used := sorting.Keys(c.overrides)
 	if len(topics) == 0 || slices.ContainsFunc(topics, func(topic string) bool { return c.overrides[topic] == nil }) {
 		used = slices.Insert(used, 0, "")
 	}
@@ -100,7 +101,7 @@ func (c *connector) checkPlans(topics []string) error {
 		}
 		c.warnings = append(c.warnings, p.warnings...)
 	}
-	slices.Sort(c.warnings)
+	sorting.Sort(c.warnings)
 	c.warnings = slices.Compact(c.warnings)
 	return nil
 }

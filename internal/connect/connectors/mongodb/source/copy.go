@@ -11,6 +11,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/x/bsonx/bsoncore"
 
 	"barnabas/connect"
+	"barnabas/internal/base/sorting"
 )
 
 // copier reads the existing documents as insert events, one collection after another.
@@ -45,7 +46,7 @@ func newCopier(ctx context.Context, c *connector, d deployment, log *slog.Logger
 			p.pending = append(p.pending, n)
 		}
 	}
-	slices.SortFunc(p.pending, func(a, b namespace) int { return strings.Compare(a.String(), b.String()) })
+	sorting.SortFunc(p.pending, func(a, b namespace) int { return strings.Compare(a.String(), b.String()) })
 	log.Info("copying the existing documents", "collections", len(p.pending))
 	return p, nil
 }

@@ -9,6 +9,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/bson"
 
 	"barnabas/connect"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/connect/convert/extjson"
 	"barnabas/internal/connect/drivers/mongoconn"
 )
@@ -65,7 +66,7 @@ func (c *connector) findPartition(task connect.SourceTask) (connect.Position, er
 	if c.stream.Collection != "" {
 		watched += "." + c.stream.Collection
 	}
-	slices.Sort(uri.Hosts) // as the Java driver does
+	sorting.Sort(uri.Hosts) // as the Java driver does
 	partition := connect.Position{"ns": uri.Scheme + "://" + strings.Join(uri.Hosts, ",") + "/" + watched}
 	if task.Committed(partition) != nil {
 		return partition, nil
@@ -78,7 +79,7 @@ func (c *connector) findPartition(task connect.SourceTask) (connect.Position, er
 		if !found || !strings.HasPrefix(scheme, "mongodb") || namespace != watched {
 			continue
 		}
-		if scheme == uri.Scheme && slices.Equal(slices.Sorted(strings.SplitSeq(hosts, ",")), uri.Hosts) {
+		if scheme == uri.Scheme && slices.Equal(sorting.Sorted(strings.SplitSeq(hosts, ",")), uri.Hosts) {
 			return stored, nil
 		}
 		others = append(others, name)
