@@ -106,7 +106,7 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 	}
 	for name, data := range map[string]string{
 		"UTF-8": text, "mark and CRLF": "\uFEFF" + strings.ReplaceAll(text, "\n", "\r\n"),
-		"ISO-8859-1": string(latin1), "UTF-16": string(utf16), "UTF-16 with a mark": "\xff\xfe" + string(utf16),
+		"ISO-8859-1": string(latin1), "UTF-16 with a mark": "\xff\xfe" + string(utf16),
 	} {
 		b, _ := mustLoad(t, Options{File: writeFile(t, "server.properties", data)})
 		if got := summary(b); got != "1 [PLAINTEXT://:9092 CONTROLLER://:9093] PLAINTEXT [/nonexistent/ä /nonexistent/b]" || b.values.int("log.retention.hours") != -1 {

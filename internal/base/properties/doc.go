@@ -9,7 +9,7 @@
 // escapes, any other escaped character is itself.
 //
 // Java reads every file as ISO-8859-1. Parse does so only for lines that are not
-// valid Unicode text (see package textfile); ParseLatin1 reads exactly as Java does.
+// valid UTF-8, in a file without a UTF-16 mark; ParseLatin1 reads exactly as Java does.
 //
 // Files:
 //

@@ -3,6 +3,7 @@ package properties
 import (
 	"bytes"
 	"fmt"
+	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
 
@@ -30,24 +31,49 @@ func Read(path string) ([]Property, error) {
 }
 
 // Parse returns the properties of a file in the order of its lines. A key that occurs
-// twice is returned twice; the last one counts (see Map). The file may be UTF-8,
-// UTF-16, UTF-32 or ISO-8859-1. Errors name the line.
+// twice is returned twice; the last one counts (see Map). Errors name the line.
+//
+// A byte-order mark names the encoding. Otherwise a line is UTF-8, and one that cannot be is
+// ISO-8859-1, which is the format's own encoding: every file that Java loads must load. Each line
+// is read alone, so that an old comment does not garble a new value.
 func Parse(data []byte) ([]Property, error) {
-	text, err := textfile.DecodeOrLatin1(data)
+	data, err := textfile.Convert(data)
 	if err != nil {
 		return nil, err
 	}
-	return parse(text)
+	text := make([]byte, 0, len(data))
+	for line := range bytes.Lines(bytes.TrimRight(data, "\x00")) { // a crash can leave zeros at the end
+		line = bytes.TrimLeft(line, textfile.Mark) // concatenated files have it on any line
+		if utf8.Valid(line) {
+			text = append(text, line...)
+		} else {
+			text = appendLatin1(text, line)
+		}
+	}
+	list, err := parse(text)
+	if bytes.IndexByte(text, 0) < 0 {
+		return list, err
+	}
+	// UTF-16 without a mark gives such keys, and none of its settings would apply.
+	for _, p := range list {
+		if strings.Contains(p.Key, "\x00") {
+			return nil, &textfile.LineError{Line: int64(p.Line), Reason: textfile.HasNUL}
+		}
+	}
+	return list, err
 }
 
 // ParseLatin1 is like Parse, but takes every byte for an ISO-8859-1 character, as
 // Java does. A byte-order mark becomes part of the first key.
 func ParseLatin1(data []byte) ([]Property, error) {
-	text := make([]byte, 0, len(data))
+	return parse(appendLatin1(nil, data))
+}
+
+func appendLatin1(text, data []byte) []byte {
 	for _, c := range data {
 		text = utf8.AppendRune(text, rune(c))
 	}
-	return parse(text)
+	return text
 }
 
 // parse parses valid UTF-8.

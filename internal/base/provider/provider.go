@@ -113,15 +113,12 @@ func lookupInDirectory(path, key string, allowed []string) (string, bool, error)
 	if path == "" || key != filepath.Base(key) || !within(path, allowed) || leavesByLink(filepath.Join(path, key), allowed) {
 		return "", false, nil
 	}
-	text, err := os.ReadFile(filepath.Join(path, key))
+	text, err := textfile.Read(filepath.Join(path, key))
 	if os.IsNotExist(err) {
 		return "", false, nil
 	}
 	if err != nil {
 		return "", false, fmt.Errorf("config provider: %w", err)
-	}
-	if decoded, err := textfile.Decode(text); err == nil { // other content is passed on as it is
-		text = decoded
 	}
 	return string(text), true, nil
 }

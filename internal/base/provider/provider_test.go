@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -17,6 +18,21 @@ func TestReferencesStayInTheirDirectory(t *testing.T) {
 	}
 	if within("/etc/../secret", []string{"/etc"}) || !within("/etc/a/../b", []string{"/etc"}) {
 		t.Error("allowed.paths can be left by ..")
+	}
+}
+
+func TestAFileOfADirectoryIsTextOrAnError(t *testing.T) {
+	dir := t.TempDir()
+	for name, data := range map[string]string{"marked": "\xff\xfe\xe9\x00", "invalid": "caf\xe9"} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(data), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if value, _, err := lookupInDirectory(dir, "marked", nil); value != "é" || err != nil {
+		t.Errorf("got %q, %v", value, err)
+	}
+	if value, _, err := lookupInDirectory(dir, "invalid", nil); err == nil || !strings.Contains(err.Error(), "invalid: line 1: byte 0xE9") {
+		t.Errorf("got %q, %v", value, err)
 	}
 }
 

@@ -2,48 +2,29 @@ package textfile
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"unicode/utf16"
 	"unicode/utf8"
 )
 
-func encodings(text string) map[string][]byte {
-	out := map[string][]byte{}
-	for suffix, text := range map[string]string{"": text, " with a mark": mark + text} {
-		out["UTF-8"+suffix] = []byte(text)
-		for name, order := range map[string]binary.AppendByteOrder{"LE": binary.LittleEndian, "BE": binary.BigEndian} {
-			var b16, b32 []byte
-			for _, unit := range utf16.Encode([]rune(text)) {
-				b16 = order.AppendUint16(b16, unit)
-			}
-			for _, r := range text {
-				b32 = order.AppendUint32(b32, uint32(r))
-			}
-			out["UTF-16"+name+suffix] = b16
-			out["UTF-32"+name+suffix] = b32
-		}
-	}
-	return out
-}
-
 func TestEveryEncodingGivesTheSameText(t *testing.T) {
-	for _, text := range []string{"", "a", "\r\n{}", "#一\nk=é😀\uFFFD\r\n\n日本\n"} {
-		for name, data := range encodings(text) {
-			if got, err := Decode(data); err != nil || string(got) != text {
+	for _, text := range []string{"", "a", "\r\n{}", "#一\nk=é😀\r\n\n日本\n", "a\n日本", "a\n\u0a15b\u0a15"} {
+		all := encodings(Mark + text)
+		all["no mark"] = text
+		for name, data := range all {
+			if got, err := Decode([]byte(data)); err != nil || string(got) != text {
 				t.Errorf("%s of %q: %q, %v", name, text, got, err)
 			}
 		}
 	}
 }
 
-func TestMarksOfConcatenatedFilesAndPaddingAreRemoved(t *testing.T) {
-	if got, err := Decode([]byte(mark + mark + "a=1\n" + mark + "b=2\n\x00\x00")); err != nil || string(got) != "a=1\nb=2\n" {
+func TestMarksOfConcatenatedFilesAreRemoved(t *testing.T) {
+	if got, err := Decode([]byte(Mark + Mark + "a=1\n" + Mark + "b=\uFFFD\n")); err != nil || string(got) != "a=1\nb=\uFFFD\n" {
 		t.Errorf("%q, %v", got, err)
 	}
 }
@@ -51,11 +32,14 @@ func TestMarksOfConcatenatedFilesAndPaddingAreRemoved(t *testing.T) {
 func TestErrorsNameCauseAndLine(t *testing.T) {
 	for data, want := range map[string]string{
 		"a\r\nb\rc\xe9\n":               "line 3: byte 0xE9 is not valid UTF-8",
+		Mark + "\uFFFD\n\xe9":           "line 2: byte 0xE9 is not valid UTF-8",
 		"a=1\nb\x00=\x002\x00":          "line 2: the line contains a NUL byte",
-		"\xff\xfea\x00\n\x00b":          "line 2: the UTF-16 text ends in the middle",
-		"\xff\xfea\x00\x00\xd8b\x00":    "line 1: 0xD800 is not a valid UTF-16 character",
+		"{\x00}\x00":                    "line 1: the line contains a NUL byte",
+		"\xff\xfea\x00\n\x00b":          "line 2: the text is not valid UTF-16LE",
+		"\xfe\xff\x00a\xd8\x00\x00b":    "line 1: the text is not valid UTF-16BE",
 		"\xff\xfea\x00\n\x00b=2\n":      "line 2: 8-bit text follows UTF-16",
-		"\x00\x00\x00a\xff\x00\x00\x00": "line 1: 0xFF000000 is not a valid UTF-32 character",
+		"\xff\xfe\x00\x00a\x00\x00\x00": "line 1: the file is UTF-32",
+		"\x00\x00\xfe\xff\x00\x00\x00a": "line 1: the file is UTF-32",
 	} {
 		if _, err := Decode([]byte(data)); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%q: %v, want %s", data, err, want)
@@ -63,8 +47,9 @@ func TestErrorsNameCauseAndLine(t *testing.T) {
 	}
 }
 
-func TestLatin1IsReadLineByLine(t *testing.T) {
-	if got, err := DecodeOrLatin1([]byte("# caf\xe9\nk=é\n")); err != nil || string(got) != "# café\nk=é\n" {
+func TestConvertLeavesDataWithoutAMarkAsItIs(t *testing.T) {
+	const data = "k\x00\xe9\n" + Mark + "\x00"
+	if got, err := Convert([]byte(data)); err != nil || string(got) != data {
 		t.Errorf("%q, %v", got, err)
 	}
 }
@@ -89,21 +74,19 @@ func TestReadNamesThePath(t *testing.T) {
 }
 
 func FuzzDecode(f *testing.F) {
-	for _, data := range encodings("k=é😀\r\n") {
-		f.Add(data)
+	for _, data := range encodings(Mark + "k=é😀\r\n") {
+		f.Add([]byte(data))
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		for _, decode := range []func([]byte) ([]byte, error){Decode, DecodeOrLatin1} {
-			text, err := decode(data)
-			if err != nil {
-				if !strings.HasPrefix(err.Error(), "line ") {
-					t.Fatalf("no line in %q", err)
-				}
-				continue
+		text, err := Decode(data)
+		if err != nil {
+			if !strings.HasPrefix(err.Error(), "line ") {
+				t.Fatalf("no line in %q", err)
 			}
-			if again, err := Decode(text); !utf8.Valid(text) || err != nil || !bytes.Equal(again, text) {
-				t.Fatalf("%q decodes to %q, and that to %q, %v", data, text, again, err)
-			}
+			return
+		}
+		if again, err := Decode(text); !utf8.Valid(text) || err != nil || !bytes.Equal(again, text) {
+			t.Fatalf("%q decodes to %q, and that to %q, %v", data, text, again, err)
 		}
 	})
 }

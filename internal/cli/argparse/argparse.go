@@ -14,6 +14,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"barnabas/internal/base/textfile"
 )
 
 // Option is one option of a command.
@@ -187,11 +189,11 @@ func (t *Tool) expandFiles(args []string) ([]string, error) {
 			out = append(out, a)
 			continue
 		}
-		text, err := os.ReadFile(path)
+		text, err := textfile.Read(path)
 		if err != nil {
 			return nil, fmt.Errorf("arguments in %s: %w", path, err)
 		}
-		content := strings.TrimSuffix(string(text), "\n")
+		content := strings.TrimSuffix(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(string(text)), "\n")
 		lines := strings.Split(content, "\n")
 		if readByCommand && !slices.ContainsFunc(lines, looksLikeOption) {
 			out = append(out, a)

@@ -82,7 +82,7 @@ func TestHelpAndFilesOfArguments(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 	path := filepath.Join(t.TempDir(), "args")
-	if err := os.WriteFile(path, []byte("format\n-c\na b\n"), 0o644); err != nil {
+	if err := os.WriteFile(path, []byte("\uFEFFformat\r\n-c\na b\r\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	a, err := tool().Parse([]string{"@" + path})

@@ -65,7 +65,7 @@ func readClientModule(path, mechanism string) (jaas.Module, error) {
 	if err != nil {
 		return jaas.Module{}, err
 	}
-	sections, err := jaas.ParseFile(strings.TrimPrefix(string(text), "\uFEFF"))
+	sections, err := jaas.ParseFile(string(text))
 	if err != nil {
 		return jaas.Module{}, err
 	}

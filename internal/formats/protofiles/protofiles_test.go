@@ -43,7 +43,7 @@ func TestImportsAreFoundHoweverTheFilesWereChosen(t *testing.T) {
 		"two spellings":    files("order.proto", order, "money.proto", money, "other.proto", header+`import "money.proto";`),
 		"a standard file":  files("order.proto", order, "money.proto", money, "timestamp.proto", header+"package google.protobuf; message Timestamp {}"),
 		"a built-in name":  files("order.proto", order, "money.proto", money, "x.proto", header+`import "google/type/money.proto"; service S { rpc R(google.type.Money) returns (google.type.Money); }`),
-		"Windows":          files("ORDER.PROTO", "\ufeff"+strings.ReplaceAll(order, "\n", "\r\n"), "money.proto", money+" // in \x80"),
+		"Windows":          files("ORDER.PROTO", "\ufeff"+strings.ReplaceAll(order, "\n", "\r\n"), "money.proto", money+" // in €"),
 		"a descriptor set": files("shop.desc", descriptorSet(t)),
 		"the same twice":   files("a.pb", descriptorSet(t), "b.binpb", descriptorSet(t)),
 	} {

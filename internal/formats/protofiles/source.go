@@ -58,7 +58,7 @@ func read(f File) ([]source, error) {
 }
 
 func readText(f File) (source, error) {
-	text, err := textfile.DecodeOrLatin1(f.Content)
+	text, err := textfile.Decode(f.Content)
 	if err != nil {
 		return source{}, err
 	}

@@ -29,6 +29,8 @@ func Command() short.Command {
 		Options: []short.Option{
 			{Name: "input", Letter: "i", Value: "FORMAT", Choices: []string{"text", "json", "raw"},
 				Help: `With text a line is a value, with json a record such as {"key":"k","value":"v"}, and with raw all input is one value. The default is text, except for the output of consume -o json.`},
+			{Name: "encoding", Value: "NAME", Default: string(textfile.UTF8), Choices: textfile.EncodingNames(),
+				Help: "The encoding of input without a byte-order mark. Lines are stored as UTF-8."},
 			{Name: "key", Letter: "k", Value: "KEY", Help: "The key of the records that have none."},
 			{Name: "key-separator", Letter: "K", Value: "TEXT", Help: `Each line is a key, this text and a value. \t is a tab.`},
 			{Name: "header", Letter: "H", Value: "NAME=VALUE", Many: true, Help: "A header for every record. Without an equals sign, NAME:VALUE works too."},
@@ -97,5 +99,5 @@ func send(c *short.Call, p *parser, input io.Reader) error {
 	if progress.IsTerminal(input) {
 		c.Errorf("Type one record on each line. Ctrl-D ends the input, or Ctrl-Z and Enter on Windows.\n")
 	}
-	return s.finish(s.sendAll(textfile.NewLines(source)))
+	return s.finish(s.sendAll(textfile.NewLines(source, textfile.Encoding(c.Get("encoding")))))
 }

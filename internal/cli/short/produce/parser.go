@@ -56,6 +56,9 @@ func newParser(c *short.Call) (_ *parser, err error) {
 		}
 		p.input = "text"
 	}
+	if p.input == "raw" && c.Has("encoding") {
+		return nil, short.Usagef("--encoding cannot be combined with --input raw, which stores the bytes as they are")
+	}
 	if p.input == "" {
 		p.warnOfRecord = c.Warnf
 	}

@@ -264,6 +264,24 @@ func TestLinesThatDoNotSuitTheTopicGetAWarning(t *testing.T) {
 	}
 }
 
+func TestTheEncodingIsNeverGuessed(t *testing.T) {
+	c := start(t)
+	c.expectWarning("k\x00value-one\nk\x00value-two\n", "t", "Line 1 has a NUL byte", "--encoding")
+	if got := c.read("t", 2); string(got[0].Value) != "k\x00value-one" || string(got[1].Value) != "k\x00value-two" {
+		t.Errorf("stored %q and %q", got[0].Value, got[1].Value)
+	}
+	c.expectLast("M\xfcller\n", "--encoding Windows-1252", "null|Müller|\n")
+	c.expectLast("\x00a\x00\n\x00\xfc", "--encoding utf-16be", "null|a|\nnull|ü|\n")
+	for input, want := range map[string]string{
+		"M\xfcller\n":                   "line 1: byte 0xFC is not valid UTF-8; save the file as UTF-8, or name its encoding with --encoding",
+		"\xff\xfe\x00\x00a\x00\x00\x00": "the file is UTF-32",
+	} {
+		if stdout, stderr, exit := c.run(produce.Command(), input, "t"); exit != 1 || !strings.HasPrefix(stdout, "Stored 0 ") || !strings.Contains(stderr, want) {
+			t.Errorf("%q: exit %d: %s%s", input, exit, stdout, stderr)
+		}
+	}
+}
+
 func TestAFileIsOneValueAndComesBack(t *testing.T) {
 	c := start(t)
 	const file = "\xff\xfe\x00\r\n\n\x1b"

@@ -1,6 +1,7 @@
 package produce
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,8 @@ const (
 	minPending, maxPending = 2_000, 16_000
 	// smallRecordBytes is the size up to which a record is taken to fit any topic, without a request for its limit.
 	smallRecordBytes = 256
+	// encodingAdvice follows the reason why a line is not text.
+	encodingAdvice = ", or name its encoding with --encoding"
 )
 
 // sender writes the lines of one input.
@@ -31,6 +34,7 @@ type sender struct {
 	producer  *client.Producer
 	parser    *parser
 	oversized *oversizeCompressor
+	sawNUL    bool
 	// The producer's callbacks change these too.
 	stored, pending atomic.Int64
 	failures        failures
@@ -54,16 +58,25 @@ func (s *sender) sendAll(text *textfile.Lines) error {
 		case s.failures.total() >= maxFailures:
 			return fmt.Errorf("stopped before line %d, because too many have failed", number)
 		case isInvalid && s.parser.input == "":
-			return tool.WithHint(fmt.Errorf("stopped at line %d: %s", number, invalid.Reason), "-i raw stores any file as one value.")
+			return tool.WithHint(fmt.Errorf("stopped at line %d: %s", number, invalid.Reason+encodingAdvice), "-i raw stores any file as one value.")
 		case isInvalid && s.parser.input == "json":
-			s.failures.add(number, invalid.Reason+". If kcat has printed binary data, no conversion restores it; use barnabas consume -o json")
+			s.failures.add(number, invalid.Reason+encodingAdvice+". If kcat has printed binary data, no conversion restores it; use barnabas consume -o json")
 		case isInvalid:
-			s.failures.add(number, invalid.Reason)
+			s.failures.add(number, invalid.Reason+encodingAdvice)
 		default:
+			s.warnOfNUL(number, line)
 			if err := s.sendLine(number, line); err != nil {
 				return err
 			}
 		}
+	}
+}
+
+// warnOfNUL reports the first line with a NUL byte. It may be data, so the line is stored as it is.
+func (s *sender) warnOfNUL(number int64, line []byte) {
+	if !s.sawNUL && bytes.IndexByte(line, 0) >= 0 {
+		s.sawNUL = true
+		s.Warnf("Line %d has a NUL byte, which is not removed. If the input is UTF-16 without a byte-order mark, it needs --encoding.", number)
 	}
 }
 

@@ -6,12 +6,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
 
 	"barnabas/client"
+	"barnabas/internal/base/textfile"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/formats/registryclient"
 	"barnabas/internal/formats/schemas"
@@ -196,7 +196,7 @@ func (e encoderSource) ownSchema(ctx context.Context, part string) (own registry
 		if own.Text != "" {
 			return own, fmt.Errorf("set only one of %s.schema and %[1]s.schema.file", part)
 		}
-		text, err := os.ReadFile(path)
+		text, err := textfile.Read(path)
 		if err != nil {
 			return own, fmt.Errorf("%s.schema.file: %w", part, err)
 		}

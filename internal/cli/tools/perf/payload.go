@@ -1,7 +1,6 @@
 package perf
 
 import (
-	"bytes"
 	"fmt"
 	"math/bits"
 	mathrand "math/rand/v2"
@@ -77,14 +76,9 @@ func readPayloads(path, delimiter string) ([][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, mark := range []string{"\xef\xbb\xbf", "\xff\xfe", "\xfe\xff", "\x00\x00\xfe\xff"} {
-		if bytes.HasPrefix(data, []byte(mark)) {
-			data, err = textfile.Decode(data)
-			if err != nil {
-				return nil, fmt.Errorf("%s: %w", path, err)
-			}
-			break
-		}
+	data, err = textfile.Convert(data)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	parts, err := re.Split(string(data))
 	if err != nil {

@@ -45,12 +45,10 @@ func TestJSONFilesAreReadAsWindowsSavesThem(t *testing.T) {
 		"plan": `{"version":1,"partitions":[{"topic":"a","partition":2,"replicas":[3,0],"log_dirs":["any","/données"]}]}`}
 	crlf := strings.ReplaceAll(anyJSONFile, "\n", "\r\n")
 	for encoding, data := range map[string][]byte{
-		"UTF-8":               []byte(anyJSONFile),
-		"UTF-8 with BOM":      []byte("\ufeff" + crlf),
-		"UTF-16LE with BOM":   tooltest.EncodeUTF16("\ufeff"+crlf, binary.LittleEndian),
-		"UTF-16BE with BOM":   tooltest.EncodeUTF16("\ufeff"+crlf, binary.BigEndian),
-		"UTF-16LE, with none": tooltest.EncodeUTF16(crlf, binary.LittleEndian),
-		"UTF-16BE, with none": tooltest.EncodeUTF16(crlf, binary.BigEndian),
+		"UTF-8":             []byte(anyJSONFile),
+		"UTF-8 with BOM":    []byte("\ufeff" + crlf),
+		"UTF-16LE with BOM": tooltest.EncodeUTF16("\ufeff"+crlf, binary.LittleEndian),
+		"UTF-16BE with BOM": tooltest.EncodeUTF16("\ufeff"+crlf, binary.BigEndian),
 	} {
 		for name, read := range jsonReaders() {
 			if got, err := read(data); err != nil || got != want[name] {
@@ -76,7 +74,8 @@ func TestMistakesInJSONFilesAreLocated(t *testing.T) {
 		{"plan", `{"partitions": [{"topic": "a", "partition": 0, "replicas": [1], "log_dirs": ["Any"]}]}`, `"Any" in log_dirs of partition a-0 must be`},
 		{"plan", `{"topics": [{"topic": "a"}]}`, `missing "partitions" field`},
 		{"plan", "{\"partitions\": [{\"topic\": \"caf\xe9\"}]}", "line 1: byte 0xE9 is not valid UTF-8"},
-		{"plan", "\xff\xfe{", "line 1: the UTF-16 text ends in the middle"},
+		{"plan", "\xff\xfe{", "line 1: the text is not valid UTF-16LE"},
+		{"plan", "{\x00}\x00", "is UTF-16 without a byte-order mark"},
 		{"topics", `{"topics": ["a"]}`, "Expected an object at line 1, column 15, field topics.0, but found string"},
 		{"topics", `{"partitions": []}`, `missing "topics" field`},
 		{"election", `[]`, "Expected an object at line 1, column 1, but found array"},

@@ -9,13 +9,13 @@ import (
 	"maps"
 	"net"
 	"net/url"
-	"os"
 	"strconv"
 	"strings"
 	"time"
 
 	"barnabas/connect"
 	"barnabas/internal/connect/connectors/clickhouse/endpoint"
+	"barnabas/internal/security/credentials/keystore"
 )
 
 const propertiesKey = "jdbcConnectionProperties"
@@ -126,7 +126,7 @@ func (c *connection) loadTLS() (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: c.serverName}
 	config.InsecureSkipVerify = strings.EqualFold(c.properties["sslmode"], "none")
 	if file := c.properties["sslrootcert"]; file != "" {
-		text, err := os.ReadFile(file)
+		text, err := keystore.ReadFile(file)
 		if err != nil {
 			return nil, err
 		}
@@ -136,7 +136,15 @@ func (c *connection) loadTLS() (*tls.Config, error) {
 		}
 	}
 	if file := c.properties["sslcert"]; file != "" {
-		identity, err := tls.LoadX509KeyPair(file, cmp.Or(c.properties["sslkey"], file))
+		certificate, err := keystore.ReadFile(file)
+		if err != nil {
+			return nil, err
+		}
+		key, err := keystore.ReadFile(cmp.Or(c.properties["sslkey"], file))
+		if err != nil {
+			return nil, err
+		}
+		identity, err := tls.X509KeyPair(certificate, key)
 		if err != nil {
 			return nil, err
 		}

@@ -3,6 +3,8 @@ package file
 import (
 	"bytes"
 	"errors"
+
+	"barnabas/internal/base/textfile"
 )
 
 var (
@@ -14,6 +16,9 @@ var (
 
 // rowSplitter splits rows as RFC 4180 says. It also accepts CR or LF alone, spaces around a
 // quoted field, and quotes within a field that does not start with one.
+//
+// encoding/csv would change values: it turns CRLF within a quoted field into LF, and accepts such quotes only with
+// LazyQuotes, under which a stray one joins the following rows to its field.
 type rowSplitter struct {
 	// fields refers to the text or to unquoted, until the next call.
 	fields   [][]byte
@@ -109,8 +114,8 @@ func skipPadding(text []byte) (n int) {
 		switch {
 		case text[n] == 0, text[n] == 0x1A:
 			n++
-		case text[n] == byteOrderMark[0] && bytes.HasPrefix(text[n:], []byte(byteOrderMark)):
-			n += len(byteOrderMark)
+		case text[n] == textfile.Mark[0] && bytes.HasPrefix(text[n:], []byte(textfile.Mark)):
+			n += len(textfile.Mark)
 		default:
 			return n
 		}

@@ -71,17 +71,13 @@ func (h *headerReader) readLayout(schemas map[string]*connect.Schema) (*csvLayou
 	}
 	names := make([]string, len(h.fields))
 	if h.hasHeader {
-		recode, err := h.encoding.recoding(h.encodingName, h.text[:end])
-		if err != nil {
+		if err := h.encoding.check(h.text[:end]); err != nil {
 			return nil, err
 		}
 		for i, cell := range h.fields {
-			layout.header = append(layout.header, string(bytes.TrimSpace(cell)))
-			if recode {
-				cell = appendWindows1252(nil, cell)
-			}
 			names[i] = string(bytes.TrimSpace(cell))
 		}
+		layout.header = names
 		layout.spaced = len(h.fields) > 1 && !slices.ContainsFunc(h.fields[1:], func(cell []byte) bool { return len(cell) == 0 || cell[0] != ' ' })
 		layout.firstLine += 1 + countLines(h.text[:end])
 	}

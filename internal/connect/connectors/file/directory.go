@@ -11,6 +11,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/base/retry"
+	"barnabas/internal/base/textfile"
 	"barnabas/internal/connect/convert/codec"
 )
 
@@ -37,8 +38,8 @@ func (c *directoryConnector) Define(k *connect.Keys) {
 	k.String(&c.format, "format", "lines", "lines makes a string of each line, csv a struct of each row, and jsonl a value without a schema of each line.").OneOf("lines", "csv", "jsonl").Importance("HIGH")
 	k.List(&c.include, "file.pattern", "*", "Names of the files to read, with the wildcards *, ? and [a-z], in any case.").Importance("HIGH").Check(checkPatterns)
 	k.List(&c.exclude, "file.exclude", ".*,~$*,*~,*.tmp,*.part,*.gz,*.zst,*.xz,*.bz2", "Names of the files not to read, written as in file.pattern.").Check(checkPatterns)
-	k.String(&c.encodingName, "encoding", "auto", "Encoding of the files. auto recognizes UTF-8, UTF-16 and UTF-32, and reads a record that is none of them as Windows-1252.").
-		OneOf("auto", "UTF-8", "UTF-16LE", "UTF-16BE", "windows-1252")
+	k.String(&c.encodingName, "encoding", "auto", "Encoding of the files that have no byte-order mark; auto means UTF-8. A line that is invalid in it is a bad record.").
+		OneOf(append([]string{"auto"}, textfile.EncodingNames()...)...)
 	k.Millis(&c.quiet, "file.quiet.ms", time.Minute, "How long a file must stay unchanged before a last line without a line ending is read. 0 suits files that are complete when they appear; -1 means never.").Min(-1)
 	k.Bool(&c.addHeaders, "add.headers", false, "Whether each record gets the headers file.name and file.line.")
 	k.Millis(&c.scanInterval, "scan.interval.ms", time.Second, "Time between two looks at the directory.").Min(1).Importance("LOW")

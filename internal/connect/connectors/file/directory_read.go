@@ -19,14 +19,14 @@ const windowSize = 256 << 10
 
 // readBuffers holds what a task reuses for all files.
 type readBuffers struct {
-	buffer, decoded, recoded []byte
-	rows                     rowSplitter
-	json                     jsonvalue.Decoder
-	jsonChange               string // how json has changed a value of the current line, if at all
-	schemas                  map[string]*connect.Schema
-	values                   []connect.Value
-	headers                  [2]connect.Header
-	record                   connect.Record
+	buffer, decoded []byte
+	rows            rowSplitter
+	json            jsonvalue.Decoder
+	jsonChange      string // how json has changed a value of the current line, if at all
+	schemas         map[string]*connect.Schema
+	values          []connect.Value
+	headers         [2]connect.Header
+	record          connect.Record
 }
 
 // fileReader reads one window of a file.
@@ -78,19 +78,19 @@ func (r *fileReader) window(at int64, size int) (raw []byte, last bool, err erro
 }
 
 // windowLimit is the size of a window that holds any record within the limit.
-func (r *fileReader) windowLimit() int { return tailSize + (r.maxLine+16)*r.encoding.width }
+func (r *fileReader) windowLimit() int { return tailSize + (r.maxLine+16)*r.encoding.width() }
 
 func (r *fileReader) read(ctx context.Context) error {
 	head, _, err := r.window(0, signatureSize)
 	if err != nil {
 		return err
 	}
-	r.encoding = encodingOf(r.encodingName, head)
+	r.encoding, err = r.encodingOf(head)
+	if err != nil {
+		return r.reject(ctx, 1, err)
+	}
 	if !r.hasSignature(head) {
 		return errStale
-	}
-	if err := checkIsText(head); err != nil {
-		return r.reject(ctx, 1, err)
 	}
 	if r.format == "jsonl" && startsDocument(r.encoding.decode(&r.decoded, head)) {
 		return r.reject(ctx, 1, errors.New("the file is one JSON document on many lines; write one value a line, as jq -c does"))
@@ -121,7 +121,7 @@ func (r *fileReader) read(ctx context.Context) error {
 // hasSignature reports whether the start of the file is still what the scan saw. A cursor
 // that has read nothing has no other way to notice a rotation.
 func (r *fileReader) hasSignature(raw []byte) bool {
-	signature, _ := signatureOf(r.encoding.decode(&r.decoded, raw[:min(len(raw), signatureSize)]), r.hasHeader)
+	signature, _ := signatureOf(r.encoding.signed(&r.decoded, raw[:min(len(raw), signatureSize)]), r.hasHeader)
 	return signature == r.f.cursor.signature
 }
 
@@ -166,11 +166,11 @@ func (r *fileReader) reject(ctx context.Context, line int64, cause error) error 
 // finishLine returns how much of text ends the line that was read last: the LF of a CRLF, or
 // the ending of a line that was read without one when its file was quiet.
 func (r *fileReader) finishLine(before, text []byte) int {
-	if len(before) < r.encoding.width || len(text) == 0 || r.f.cursor.skipping {
+	if len(before) < r.encoding.width() || len(text) == 0 || r.f.cursor.skipping {
 		return 0
 	}
 	var scratch []byte
-	switch last := r.encoding.decode(&scratch, before[len(before)-r.encoding.width:]); {
+	switch last := r.encoding.decode(&scratch, before[len(before)-r.encoding.width():]); {
 	case string(last) == "\r" && text[0] == '\n':
 		return 1
 	case indexLineEnd(last) < 0 && indexLineEnd(text[:1]) == 0 && string(last) != "\x00":
@@ -202,7 +202,7 @@ func (r *fileReader) addRecords(ctx context.Context, before, raw []byte, final b
 			break
 		}
 		if fault == nil && end == len(rest) && r.encoding.isNarrowLine(raw[r.encoding.rawLength(text[:done]):]) {
-			fault = errors.New("8-bit text follows UTF-16 or UTF-32 text; save the file as UTF-8")
+			fault = errors.New("8-bit text follows UTF-16 text; save the file as UTF-8")
 		}
 		if err := r.addRecord(ctx, rest[:end], fault); err != nil {
 			return 0, err
@@ -290,21 +290,11 @@ func (r *fileReader) parse(text []byte) (v connect.Value, found bool, _ error) {
 			}
 		}
 	}
-	recode, err := r.encoding.recoding(r.encodingName, text)
-	if err != nil {
+	if err := r.encoding.check(text); err != nil {
 		return v, false, err
 	}
-	if recode && r.encodingName == "auto" && !r.f.recoded {
-		r.f.recoded = true // The arguments would be allocated for each row.
-		r.task.WarnOnce("text that is not UTF-8 is read as Windows-1252; set encoding to confirm or refuse that", "file", r.f.name, "line", r.f.cursor.line+1)
-	}
-	r.recoded = r.recoded[:0]
 	if r.format == "csv" {
-		return r.parseRow(recode)
-	}
-	if recode {
-		r.recoded = appendWindows1252(r.recoded, text)
-		text = r.recoded
+		return r.parseRow()
 	}
 	if r.format == "lines" {
 		return connect.TextValue(text).As(connect.Primitive(connect.String, false)), true, nil
@@ -313,7 +303,7 @@ func (r *fileReader) parse(text []byte) (v connect.Value, found bool, _ error) {
 		return v, false, nil
 	}
 	r.jsonChange = ""
-	v, err = r.json.Decode(text)
+	v, err := r.json.Decode(text)
 	if err != nil {
 		return v, false, fmt.Errorf("the line is not one JSON value: %w", err)
 	}
@@ -327,7 +317,7 @@ func (r *fileReader) parse(text []byte) (v connect.Value, found bool, _ error) {
 func (b *readBuffers) noteChange(kind codec.Change) { b.jsonChange, _ = kind.Describe() }
 
 // parseRow makes a struct of the fields that frame has split.
-func (r *fileReader) parseRow(recode bool) (v connect.Value, found bool, _ error) {
+func (r *fileReader) parseRow() (v connect.Value, found bool, _ error) {
 	fields := r.rows.fields
 	layout := r.f.layout
 	if len(fields) == 0 || (isBlank(fields[0]) && r.rows.filled() == 0) || layout.isHeader(fields) {
@@ -341,12 +331,7 @@ func (r *fileReader) parseRow(recode bool) (v connect.Value, found bool, _ error
 	for i := range schema.Fields() {
 		v = connect.Value{}
 		if i < len(fields) && len(fields[i]) > 0 {
-			text := fields[i]
-			if start := len(r.recoded); recode {
-				r.recoded = appendWindows1252(r.recoded, text)
-				text = r.recoded[start:]
-			}
-			v = connect.TextValue(text)
+			v = connect.TextValue(fields[i])
 		}
 		r.values = append(r.values, v)
 	}

@@ -42,7 +42,6 @@ type listedFile struct {
 	selected, grew bool
 	cursor         *cursor
 	layout         *csvLayout // while the file is being read
-	recoded        bool       // a record of it was read as Windows-1252
 	progress
 }
 
@@ -53,6 +52,8 @@ type progress struct {
 	// inspected is set when signed and signature are known.
 	inspected, signed bool
 	signature         uint32
+	// refused is set if the file is not text in the configured encoding, so that its signature means nothing.
+	refused bool
 	// verified is set when the cursor has been checked, and drained when there is nothing to read.
 	verified, drained bool
 	// losses is directorySource.losses as of the last search for a cursor.
@@ -285,7 +286,9 @@ func (m *matcher) inspect(f *listedFile) error {
 	}
 	return m.withFile(f, func(file *os.File) error {
 		head, err := readAt(file, m.reader.buffer[:min(f.size, signatureSize)], 0)
-		f.signature, f.signed = signatureOf(encodingOf(m.encodingName, head).decode(&m.reader.decoded, head), m.hasHeader)
+		encoding, refusal := m.encodingOf(head)
+		f.refused = refusal != nil
+		f.signature, f.signed = signatureOf(encoding.signed(&m.reader.decoded, head), m.hasHeader)
 		f.inspected = err == nil
 		f.signed = f.signed || f.quiet || len(head) == signatureSize
 		return err
@@ -320,7 +323,8 @@ func (m *matcher) verify(ctx context.Context, f *listedFile) error {
 }
 
 func (m *matcher) holds(ctx context.Context, f *listedFile, c *cursor, full bool) (same bool, _ error) {
-	if f.size < c.position || f.signature != c.signature {
+	// A refused file keeps its cursor, so that it resumes once the key encoding is right.
+	if f.size < c.position || (f.signature != c.signature && !f.refused) {
 		return false, nil
 	}
 	err := m.withFile(f, func(file *os.File) (err error) {

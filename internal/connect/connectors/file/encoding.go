@@ -2,118 +2,143 @@ package file
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"unicode/utf16"
 	"unicode/utf8"
 
+	"golang.org/x/text/encoding/charmap"
+
 	"barnabas/internal/base/textfile"
 )
 
-const byteOrderMark = "\uFEFF"
+// invalidUnit stands in decoded text for a code unit that is no character. No UTF-8 has this byte.
+const invalidUnit = 0xFF
 
-// encoding is the form of a file's code units. Text of one byte a unit is decoded record by
-// record, because a file may be ASCII for a long time before it shows what it is.
-type encoding struct {
-	width int
-	order binary.ByteOrder
-}
+// encoding converts the windows of a file to UTF-8. The decoders of x/text cannot: a cursor is a position in
+// bytes, and they replace invalid text without saying how many bytes it had.
+type encoding textfile.Encoding
 
-// encodingOf returns the encoding of a file that starts with head, under the key encoding.
-func encodingOf(name string, head []byte) encoding {
-	switch name {
-	case "UTF-16LE":
-		return encoding{width: 2, order: binary.LittleEndian}
-	case "UTF-16BE":
-		return encoding{width: 2, order: binary.BigEndian}
-	case "auto":
-		width, order := textfile.Detect(head)
-		return encoding{width: width, order: order}
+const (
+	asUTF8        = encoding(textfile.UTF8)
+	asUTF16LE     = encoding(textfile.UTF16LE)
+	asUTF16BE     = encoding(textfile.UTF16BE)
+	asWindows1252 = encoding(textfile.Windows1252)
+)
+
+// encodingOf returns the encoding of a file that starts with head. With an error, no line of the file may be read.
+func (c *directoryConnector) encodingOf(head []byte) (encoding, error) {
+	isAuto := c.encodingName == "auto"
+	unmarked := textfile.Encoding(c.encodingName)
+	if isAuto {
+		unmarked = textfile.UTF8
 	}
-	return encoding{width: 1}
+	name, err := textfile.EncodingOf(head, unmarked)
+	// Zeros may precede and follow a line, so short lines of UTF-16 would pass as UTF-8.
+	if err == nil && isAuto && isWide(head) {
+		err = errors.New("the file starts with a NUL byte beside text, as UTF-16 without a byte-order mark does; set the key encoding")
+	}
+	return encoding(name), cmp.Or(err, checkIsText(head))
 }
 
-// decode returns raw if it has 8-bit units. Otherwise it converts all complete characters
-// to UTF-8 in buffer, with the byte 0xFF for each invalid unit.
+// isWide reports whether a file starts with a Latin letter in UTF-16 or UTF-32.
+func isWide(head []byte) bool {
+	if len(head) >= 4 && string(head[:3]) == "\x00\x00\x00" {
+		return head[3] != 0
+	}
+	return len(head) >= 2 && (head[0] == 0) != (head[1] == 0)
+}
+
+// width is the size of a code unit.
+func (e encoding) width() int {
+	if e == asUTF16LE || e == asUTF16BE {
+		return 2
+	}
+	return 1
+}
+
+// decode returns raw if it is to be UTF-8. Otherwise it converts all complete characters in buffer.
 func (e encoding) decode(buffer *[]byte, raw []byte) []byte {
-	if e.width == 1 {
+	if e == asUTF8 {
 		return raw
 	}
 	text := (*buffer)[:0]
-	for len(raw) >= e.width {
-		r := rune(e.order.Uint16(raw))
-		size := e.width
-		if e.width == 4 {
-			r = rune(e.order.Uint32(raw))
-		} else if utf16.IsSurrogate(r) {
-			if len(raw) < 4 {
-				break
-			}
-			if pair := utf16.DecodeRune(r, rune(e.order.Uint16(raw[2:]))); pair != utf8.RuneError {
-				r = pair
-				size = 4
-			}
-		}
+	for r, size := e.first(raw); size > 0; r, size = e.first(raw) {
 		raw = raw[size:]
 		if utf8.ValidRune(r) {
 			text = utf8.AppendRune(text, r)
 		} else {
-			text = append(text, 0xFF)
+			text = append(text, invalidUnit)
 		}
 	}
 	*buffer = text
 	return text
 }
 
+// first returns the first character of raw, which may be invalid, and its size, which is 0 if it is incomplete.
+func (e encoding) first(raw []byte) (r rune, size int) {
+	if len(raw) < e.width() {
+		return 0, 0
+	}
+	if e == asWindows1252 {
+		if r = charmap.Windows1252.DecodeByte(raw[0]); r == utf8.RuneError {
+			return -1, 1
+		}
+		return r, 1
+	}
+	unit := binary.LittleEndian.Uint16
+	if e == asUTF16BE {
+		unit = binary.BigEndian.Uint16
+	}
+	if r = rune(unit(raw)); !utf16.IsSurrogate(r) {
+		return r, 2
+	}
+	if len(raw) < 4 {
+		return 0, 0
+	}
+	if pair := utf16.DecodeRune(r, rune(unit(raw[2:]))); pair != utf8.RuneError {
+		return pair, 4
+	}
+	return r, 2
+}
+
 // rawLength returns the number of bytes from which decode has made text.
 func (e encoding) rawLength(text []byte) (n int) {
-	if e.width == 1 {
+	if e == asUTF8 {
 		return len(text)
 	}
-	for _, c := range text {
-		switch {
-		case c >= 0xF0 && c != 0xFF:
-			n += 4
-		case utf8.RuneStart(c):
-			n += e.width
-		}
+	for _, r := range string(text) {
+		n += e.width() * utf16.RuneLen(r)
 	}
 	return n
+}
+
+// signed returns the text from which the signature of a file that starts with head is made. Offsets
+// store signatures, and those of 8-bit files are made of their bytes.
+func (e encoding) signed(buffer *[]byte, head []byte) []byte {
+	if e.width() == 1 {
+		return head
+	}
+	return e.decode(buffer, head)
 }
 
 // isNarrowLine reports whether the last bytes of a wide file are lines of 8-bit text, as a
 // shell's >> appends them. They would pass for Chinese.
 func (e encoding) isNarrowLine(raw []byte) bool {
-	return e.width > 1 && len(raw) > 1 && raw[len(raw)-1] == '\n' && bytes.IndexByte(raw, 0) < 0 && utf8.Valid(raw)
+	return e.width() > 1 && len(raw) > 1 && raw[len(raw)-1] == '\n' && bytes.IndexByte(raw, 0) < 0 && utf8.Valid(raw)
 }
 
-// appendWindows1252 appends 8-bit text as UTF-8.
-func appendWindows1252(dst, text []byte) []byte {
-	for _, c := range text {
-		r := rune(c)
-		if 0x80 <= c && c < 0xA0 {
-			r = [...]rune{'€', 0x81, '‚', 'ƒ', '„', '…', '†', '‡', 'ˆ', '‰', 'Š', '‹', 'Œ', 0x8D, 'Ž', 0x8F,
-				0x90, '‘', '’', '“', '”', '•', '–', '—', '˜', '™', 'š', '›', 'œ', 0x9D, 'ž', 'Ÿ'}[c-0x80]
-		}
-		dst = utf8.AppendRune(dst, r)
-	}
-	return dst
-}
-
-// recoding reports whether a record must be converted from Windows-1252, or why it is not text.
-func (e encoding) recoding(name string, record []byte) (bool, error) {
+// check says why a decoded record is not text.
+func (e encoding) check(record []byte) error {
 	switch {
 	case bytes.IndexByte(record, 0) >= 0:
-		return false, errors.New("the line contains a NUL byte: the file is not text, or the key encoding is wrong")
-	case name == "windows-1252":
-		return true, nil
-	case utf8.Valid(record):
-		return false, nil
-	case name == "auto" && e.width == 1:
-		return true, nil
+		return errors.New("the line contains a NUL byte: the file is not text, or the key encoding is wrong")
+	case !utf8.Valid(record):
+		return fmt.Errorf("the line is not valid %s; save the file as UTF-8 or change the key encoding", e)
 	}
-	return false, fmt.Errorf("the line is not valid UTF-%d; save the file as UTF-8 or change the key encoding", 8*e.width)
+	return nil
 }
 
 // checkIsText refuses the binary formats that turn up beside logs and exports.

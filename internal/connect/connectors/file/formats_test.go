@@ -1,15 +1,20 @@
 package file
 
 import (
+	"cmp"
 	"encoding/binary"
 	"encoding/csv"
 	"fmt"
+	"hash/crc32"
+	"os"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"barnabas/connect"
 )
 
 func wide(text string, order binary.AppendByteOrder) string {
@@ -45,19 +50,21 @@ func TestCSVAsSpreadsheetsSaveIt(t *testing.T) {
 	for name, text := range map[string]string{
 		"plain": plain, "mark": "\uFEFF" + plain, "CRLF": strings.ReplaceAll(plain, "\n", "\r\n"), "CR": strings.ReplaceAll(plain, "\n", "\r"),
 		"no last newline": strings.TrimSuffix(plain, "\n"), "semicolons": semicolons, "sep": "\uFEFFsep=;\r\n" + semicolons, "tabs": tabs,
-		"UTF-16LE": wide("\uFEFF"+tabs, binary.LittleEndian), "UTF-16BE without a mark": wide(plain, binary.BigEndian),
-		"Windows-1252":  strings.NewReplacer("ë", "\xeb", "€", "\x80").Replace(semicolons),
-		"empty rows":    "\n,,\n" + plain + ",,\n\n\"\",\"\",\"\"\n \n\x1a",
-		"empty columns": strings.ReplaceAll(plain, "\n", ",,\n"), "zeros": plain + "\x00\x00\x00",
+		"UTF-16LE": wide("\uFEFF"+tabs, binary.LittleEndian), "UTF-16BE": wide("\uFEFF"+plain, binary.BigEndian),
+		"UTF-16BE without a mark": wide(plain, binary.BigEndian),
+		"Windows-1252":            strings.NewReplacer("ë", "\xeb", "€", "\x80").Replace(semicolons),
+		"empty rows":              "\n,,\n" + plain + ",,\n\n\"\",\"\",\"\"\n \n\x1a",
+		"empty columns":           strings.ReplaceAll(plain, "\n", ",,\n"), "zeros": plain + "\x00\x00\x00",
 		"quotes and spaces": "\"id\", \"name\" , note \n\"1\",\"Zoë\", \"a, \"\"b\"\"\"\n\"2\",\"€\",\"\"\n",
 		"concatenated":      "\uFEFF" + strings.Replace(plain, "2,", "\uFEFFid,name,note\n2,", 1),
 	} {
+		encoding := cmp.Or(map[string]string{"UTF-16BE without a mark": "UTF-16BE", "Windows-1252": "windows-1252"}[name], "auto")
 		var bytewise []string
 		for i := range len(text) {
 			bytewise = append(bytewise, text[i:i+1])
 		}
 		for _, pieces := range [][]string{{text}, bytewise} {
-			if got, rejected := readFile(t, pieces, "format", "csv"); !slices.Equal(got, want) || len(rejected) > 0 {
+			if got, rejected := readFile(t, pieces, "format", "csv", "encoding", encoding); !slices.Equal(got, want) || len(rejected) > 0 {
 				t.Errorf("%s in %d pieces: got %q, rejected %q", name, len(pieces), got, rejected)
 			}
 		}
@@ -90,7 +97,17 @@ func TestFormatsAndBadRecords(t *testing.T) {
 		{"format jsonl", "\uFEFF{\"a\":1}\r\n\r\n[2]\n{\"a\":\n3 4\n\"é\"", "{a=1}|[2]|é", "line 4: the line is not one JSON value|line 5: the line is not one JSON value"},
 		{"encoding UTF-8", "a\n\xe9\nb\x00c\nd\n", "a|d", "line 2: the line is not valid UTF-8|line 3: the line contains a NUL"},
 		{"encoding windows-1252", "Ã©\n", "ÃƒÂ©", ""},
-		{"", wide("a😀\n", binary.LittleEndian) + "\x00\xd8" + wide("\nb\n", binary.LittleEndian) + "echo1\n", "a😀|b", "line 2: the line is not valid UTF-16|line 4: 8-bit text follows"},
+		{"encoding windows-1252", "\xe9\n\x81\nb\n", "é|b", "line 2: the line is not valid windows-1252"},
+		{"encoding windows-1252", "\uFEFFé\n", "é", ""},
+		{"encoding UTF-16BE", wide("\uFEFFé\uFFFD\n", binary.LittleEndian), "é\uFFFD", ""},
+		{"encoding UTF-8", "k\x00v\nb\n", "b", "line 1: the line contains a NUL"},
+		{"", "a\n\xe9\nb\n", "a|b", "line 2: the line is not valid UTF-8; save the file as UTF-8 or change the key encoding"},
+		{"format csv", "caf\xe9,b\n1,2\n", "", "line 1: the file is skipped: the line is not valid UTF-8"},
+		{"", wide("a\nb\n", binary.LittleEndian), "", "line 1: the file starts with a NUL"},
+		{"", wide("a\nb\n", binary.BigEndian), "", "line 1: the file starts with a NUL"},
+		{"", "\x00\x00\x00a\x00\x00\x00\n", "", "line 1: the file starts with a NUL"},
+		{"", "\xff\xfe\x00\x00a\x00\x00\x00\n\x00\x00\x00", "", "line 1: the file is UTF-32"},
+		{"", wide("\uFEFFa😀\n", binary.LittleEndian) + "\x00\xd8" + wide("\nb\n", binary.LittleEndian) + "echo1\n", "a😀|b", "line 2: the line is not valid UTF-16|line 4: 8-bit text follows"},
 		{"", "a\n" + long + "\nb\n", "a|" + long + "|b", ""},
 		{"max.line.bytes 3", "abc\r\nabcd\n" + long + "\r\n\xff\x00x\nb\n", "abc|b", "line 2: the line is longer|line 3: the line is longer|line 4: the line contains"},
 		{"max.line.bytes 3", strings.Repeat("\x00", 2*windowSize) + "a\n", "a", ""},
@@ -99,6 +116,44 @@ func TestFormatsAndBadRecords(t *testing.T) {
 		want := strings.FieldsFunc(c.rejected, func(r rune) bool { return r == '|' })
 		if strings.Join(got, "|") != c.want || !slices.EqualFunc(rejected, want, strings.HasPrefix) {
 			t.Errorf("%s, %.60q: got %.80q, rejected %q", c.config, c.text, got, rejected)
+		}
+	}
+}
+
+// Releases up to 0.5 took the encoding of these files from their content. The offsets are those that they stored after the
+// first line, so the signature is that of the text for UTF-16 and UTF-32, and that of the bytes otherwise.
+func TestAFileWhoseEncodingWasGuessedStopsAndResumesWithTheKey(t *testing.T) {
+	for _, c := range []struct{ first, second, signed, refusal, encoding string }{
+		{"caf\xe9\n", "\xe9\n", "caf\xe9", "line 2: the line is not valid UTF-8", "windows-1252"},
+		{"a\x00\n\x00", "\xe9\x00\n\x00", "a", "set the key encoding", "UTF-16LE"},
+		{"\x00a\x00\n", "\x00\xe9\x00\n", "a", "set the key encoding", "UTF-16BE"},
+		{"\xff\xfea\x00\n\x00", "\xe9\x00\n\x00", "\uFEFFa", "", "auto"},
+		{"\xff\xfe\x00\x00a\x00\x00\x00\n\x00\x00\x00", "\xe9\x00\x00\x00\n\x00\x00\x00", "\uFEFFa", "the file is UTF-32", ""},
+	} {
+		f := newDirectory(t)
+		f.add("in", c.first+c.second)
+		info, err := os.Stat(f.path("in"))
+		check(t, err)
+		sum := crc32.ChecksumIEEE([]byte(c.first))
+		identity := fmt.Sprintf("%x-%x-%x-%x-%x", inodeOf(info), creationTime(f.path("in")), crc32.ChecksumIEEE([]byte(c.signed)), sum, sum)
+		f.SetOffset(connect.Position{"id": "old"}, connect.Position{"file": "in", "position": int64(len(c.first)), "line": int64(1), "identity": identity})
+		f.restart(1)
+		if c.refusal != "" {
+			if err := f.run(time.Second); err == nil || !strings.Contains(err.Error(), c.refusal) {
+				t.Errorf("%q: error %v", c.first, err)
+			}
+		}
+		if c.refusal != "" && c.encoding != "windows-1252" {
+			// A task that tolerates the file keeps its offset beyond offset.retention.ms.
+			f.Tolerate = true
+			f.restart(1)
+			f.expect(time.Second)
+			f.expect(2 * time.Hour)
+		}
+		if c.encoding != "" {
+			f.config["encoding"] = c.encoding
+			f.restart(1)
+			f.expect(time.Second, "é")
 		}
 	}
 }
@@ -113,7 +168,7 @@ func TestABadRowStopsTheTaskBeforeItsOffset(t *testing.T) {
 
 func TestDirectoryAllocatesNothingPerRow(t *testing.T) {
 	for format, row := range map[string]string{"lines": "some text\n", "csv": "1,\"a \"\"b\"\"\",\xe9\n"} {
-		f := newDirectory(t, "format", format, "add.headers", "true")
+		f := newDirectory(t, "format", format, "add.headers", "true", "encoding", map[string]string{"lines": "auto", "csv": "windows-1252"}[format])
 		f.add("in", "a,b,c\n"+strings.Repeat(row, 100_000))
 		var batch countingBatch
 		if n := testing.AllocsPerRun(2, func() { check(t, f.tasks[0].Poll(t.Context(), &batch)) }); n > 50 || batch.records < 40_000 {
@@ -151,7 +206,7 @@ func FuzzReadInPieces(f *testing.F) {
 			t.Errorf("invalid UTF-8 in %q", whole)
 		}
 		// What is wrong with a whole file may show only after its first rows.
-		if len(rejected) > 0 && strings.Contains(rejected[0], "the file is ") {
+		if len(rejected) > 0 && strings.Contains(rejected[0], ": the file ") {
 			return
 		}
 		if parts, _ := readFile(t, []string{text[:at], text[at:]}, config...); !slices.Equal(whole, parts) {

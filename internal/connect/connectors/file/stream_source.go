@@ -13,8 +13,8 @@ import (
 	"unicode/utf8"
 
 	"barnabas/connect"
-	"barnabas/internal/base/java"
 	"barnabas/internal/base/retry"
+	"barnabas/internal/base/textfile"
 )
 
 // streamIdleWait is the time between two reads at the end of the file.
@@ -65,7 +65,6 @@ type streamSource struct {
 	skipped  int64  // bytes of a line over the limit that have been discarded
 	pending  []byte // read and not yet added; a part of buffer
 	buffer   []byte
-	repaired []byte
 	record   connect.Record
 }
 
@@ -106,14 +105,14 @@ func (s *streamSource) addLines(ctx context.Context, batch connect.Batch) (lines
 			}
 			line := s.pending[:end]
 			next := afterLineEnd(s.pending, end)
+			if s.position == 0 {
+				line = bytes.TrimPrefix(line, []byte(textfile.Mark))
+			}
 			if s.skipped > 0 || end > s.maxLine {
 				err = s.task.Reject(ctx, nil, fmt.Errorf("%s: the line at byte %d is longer than max.line.bytes (%d)", s.name(), s.position, s.maxLine))
+			} else if !utf8.Valid(line) {
+				err = s.task.Reject(ctx, nil, fmt.Errorf("%s: the line at byte %d is not valid UTF-8; DirectorySource reads other encodings with its key encoding", s.name(), s.position))
 			} else {
-				if !utf8.Valid(line) {
-					s.repaired = java.AppendUTF8(s.repaired[:0], line)
-					line = s.repaired
-					s.task.NoteAltered(nil, "bytes that are not UTF-8 were replaced with U+FFFD; DirectorySource reads other encodings")
-				}
 				s.record = connect.Record{Topic: s.topic, Value: connect.TextValue(line).As(schema), Timestamp: now}
 				err = batch.Add(&s.record)
 			}

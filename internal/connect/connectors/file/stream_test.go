@@ -76,18 +76,27 @@ func (f *streamFixture) expect(position int64, want ...string) {
 func TestStreamSourceFollowsAndResumesByBytes(t *testing.T) {
 	t.Parallel()
 	f := newStream(t)
+	f.Tolerate = true
 	f.start()
 	f.expect(0)
 	appendFile(t, f.path, "a\nb\r\n\nc\rd\r")
 	f.expect(8, "a", "b", "", "c")
 	appendFile(t, f.path, "\né😀\nx\xff\xe2\x82y\npart")
-	f.expect(24, "d", "é😀", "x\ufffd\ufffdy")
+	f.expect(24, "d", "é😀")
 	f.start()
 	appendFile(t, f.path, "ial\n")
 	f.expect(32, "partial")
-	if len(f.Altered) != 1 {
-		t.Errorf("the altered records are %q, want the one that is not UTF-8", f.Altered)
+	if len(f.Rejected) != 1 || !strings.Contains(f.Rejected[0].Cause.Error(), "the line at byte 18 is not valid UTF-8") {
+		t.Errorf("the rejections are %v, want the line that is not UTF-8", f.Rejected)
 	}
+}
+
+func TestStreamSourceSkipsAByteOrderMark(t *testing.T) {
+	t.Parallel()
+	f := newStream(t)
+	f.start()
+	appendFile(t, f.path, "\uFEFFa\r\nb\r\n")
+	f.expect(9, "a", "b")
 }
 
 func TestStreamSourceTakesOverApachesOffsets(t *testing.T) {

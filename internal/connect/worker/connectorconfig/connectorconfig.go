@@ -116,12 +116,16 @@ func SetName(config map[string]string, name string) error {
 // Parse reads a connector from a file's content: the body of POST /connectors, a flat JSON object with
 // the key "name", or properties with that key.
 func Parse(data []byte) (c Connector, err error) {
-	text, err := textfile.DecodeOrLatin1(data)
+	text, err := textfile.Convert(data)
 	if err != nil {
 		return c, err
 	}
 	text = bytes.TrimSpace(text)
 	if bytes.HasPrefix(text, []byte("{")) || bytes.HasPrefix(text, []byte("[")) {
+		text, err = textfile.Decode(data) // only properties may be ISO-8859-1
+		if err != nil {
+			return c, err
+		}
 		var o Object
 		if err := json.Unmarshal(text, &o); err != nil {
 			return c, jsonError(text, err)

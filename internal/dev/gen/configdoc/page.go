@@ -23,7 +23,7 @@ A node reads these sources. A later source overrides an earlier one.
 3. '--override key=value'.
 4. Values set with 'barnabas configs': first the default for all brokers, then the value for this broker.
 
-A properties file may be UTF-8, UTF-16 or UTF-32, with or without a byte-order mark, and may have any line endings. A line that is
+A properties file may be UTF-8, or UTF-16 with a byte-order mark, and may have any line endings. A line that is
 not valid UTF-8 is read as ISO-8859-1. Stray commas in the lists of sources 1 to 3 are ignored. An error names the file and the line.
 
 ## How to read the tables

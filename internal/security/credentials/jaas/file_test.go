@@ -16,7 +16,7 @@ func TestFileHasSectionsOfModules(t *testing.T) {
 	if got := fmt.Sprint(sections); err != nil || got != "map[KafkaServer:[{a.B map[k:v user_a:x};]} {c.D map[]}] internal.KafkaServer:[{e.F map[]}]]" {
 		t.Errorf("%s, %v", got, err)
 	}
-	for _, bad := range []string{"A", "A {", "A { m required };", "A { m required; }", "A {}; A {};", "{ m required; };"} {
+	for _, bad := range []string{"A", "A {", "A { m required };", "A { m required; }", "A {}; A {};", "{ m required; };", "A { m required p=\"caf\xe9\"; };"} {
 		if _, err := ParseFile(bad); err == nil {
 			t.Errorf("%q is accepted", bad)
 		}
@@ -25,7 +25,7 @@ func TestFileHasSectionsOfModules(t *testing.T) {
 
 func FuzzParseFile(f *testing.F) {
 	f.Add(file)
-	quotesNothing := regexp.MustCompile(`^expected [a-z ,'{;=]{1,50} at byte \d+$`)
+	quotesNothing := regexp.MustCompile(`^expected (only UTF-8)?[a-z ,'{;=]{1,50} at byte \d+$`)
 	f.Fuzz(func(t *testing.T, text string) {
 		if _, err := ParseFile(text); err != nil && !quotesNothing.MatchString(err.Error()) {
 			t.Error(err)

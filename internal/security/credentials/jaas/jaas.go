@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode/utf8"
 )
 
 // Module is one login module entry.
@@ -78,6 +79,11 @@ func ParseFile(text string) (map[string][]Module, error) {
 			m, err := s.module()
 			if err != nil {
 				return nil, err
+			}
+			for _, value := range m.Options {
+				if !utf8.ValidString(value) {
+					return nil, s.expected("only UTF-8 in the module that ends")
+				}
 			}
 			sections[name] = append(sections[name], m)
 		}

@@ -13,6 +13,8 @@ import (
 	"strings"
 
 	"software.sslmate.com/src/go-pkcs12"
+
+	"barnabas/internal/base/textfile"
 )
 
 // maxFileSize is far above any real store; the JDK's trust store has about 200 KB.
@@ -31,7 +33,7 @@ func Inline(path string) bool {
 	return strings.Contains(path, "-----BEGIN") || strings.Contains(path, ";base64,")
 }
 
-// ReadFile reads a store of at most 16 MiB.
+// ReadFile reads a store of at most 16 MiB. A file with a byte-order mark is text, and is returned as UTF-8.
 func ReadFile(path string) ([]byte, error) {
 	if Inline(path) {
 		return nil, errInline
@@ -44,7 +46,14 @@ func ReadFile(path string) ([]byte, error) {
 	if len(data) > maxFileSize {
 		err = fmt.Errorf("%s is larger than %d bytes", path, maxFileSize)
 	}
-	return data, errors.Join(err, f.Close())
+	if err := errors.Join(err, f.Close()); err != nil {
+		return nil, err
+	}
+	data, err = textfile.Convert(data)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return data, nil
 }
 
 // Identity returns the first of a store's Identities, which is the one that a server presents.

@@ -12,6 +12,8 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -98,6 +100,18 @@ func TestClientChoosesTheKeyWhoseIssuerTheServerAccepts(t *testing.T) {
 	}
 	if _, err := Trusted(certificates["cli"].Raw, ""); !errors.Is(err, errFormat) {
 		t.Errorf("a DER certificate as a trust store: %v", err)
+	}
+}
+
+func TestPEMThatPowerShellHasSavedIsRead(t *testing.T) {
+	data := []byte("\xff\xfe")
+	for _, c := range bytes.ReplaceAll(stores()["PEM"], []byte("\n"), []byte("\r\n")) {
+		data = append(data, c, 0)
+	}
+	path := filepath.Join(t.TempDir(), "node.pem")
+	must(0, os.WriteFile(path, data, 0o600))
+	if identity, err := Identity(must(ReadFile(path)), "", ""); err != nil || len(identity.Certificate) != 2 {
+		t.Errorf("%d certificates, %v", len(identity.Certificate), err)
 	}
 }
 

@@ -6,6 +6,8 @@ import (
 	"io"
 	"os"
 	"strings"
+
+	"barnabas/internal/base/textfile"
 )
 
 // maxTokenSize limits a token file, a template and a response of the token endpoint.
@@ -30,7 +32,14 @@ func readText(path string) (string, error) {
 		return "", err
 	}
 	data, err := io.ReadAll(io.LimitReader(f, maxTokenSize+1))
-	return strings.TrimSpace(strings.TrimPrefix(string(data), "\ufeff")), errors.Join(err, f.Close())
+	if err := errors.Join(err, f.Close()); err != nil {
+		return "", err
+	}
+	text, err := textfile.Decode(data)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", path, err)
+	}
+	return strings.TrimSpace(string(text)), nil
 }
 
 func wellFormed(token string) bool {

@@ -45,6 +45,7 @@ func TestFormsOfOneFileMeanTheSame(t *testing.T) {
 	for name, text := range map[string]string{
 		"plain":       sample,
 		"Windows":     "\ufeff" + strings.ReplaceAll(sample, "\n", "\r\n"),
+		"ISO-8859-1":  "# caf\xe9\n" + sample,
 		"brace":       strings.ReplaceAll(sample, "= {", "=\n{"),
 		"after brace": strings.ReplaceAll(sample, "= {\n", "=\n{"),
 		"commas":      strings.NewReplacer("  # the first\n    kdc = ", ",", "FAR.TEST = OTHER.TEST", "FAR.TEST = ., OTHER.TEST").Replace(sample),

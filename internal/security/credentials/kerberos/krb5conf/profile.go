@@ -44,7 +44,7 @@ func (p *profile) readFile(path string) error {
 	if err != nil {
 		return err
 	}
-	text, err := textfile.DecodeOrLatin1(data)
+	text, err := textfile.Convert(data) // a comment may have any bytes, as in MIT Kerberos
 	if err == nil {
 		err = p.parse(string(text), p.include)
 	}
@@ -93,7 +93,7 @@ func (p *profile) parse(text string, include func(directive, path string) error)
 	r := parser{profile: p, include: include}
 	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
 	for i, line := range strings.Split(text, "\n") {
-		if err := r.parseLine(strings.TrimSpace(line)); err != nil {
+		if err := r.parseLine(strings.TrimSpace(strings.TrimPrefix(line, textfile.Mark))); err != nil {
 			return fmt.Errorf("line %d: %w", i+1, err)
 		}
 	}
@@ -106,6 +106,9 @@ func (p *profile) parse(text string, include func(directive, path string) error)
 func (r *parser) parseLine(line string) error {
 	if line == "" || line[0] == '#' || line[0] == ';' {
 		return nil
+	}
+	if strings.Contains(line, "\x00") {
+		return errors.New(textfile.HasNUL)
 	}
 	previous := r.empty
 	r.empty = ""
