@@ -95,13 +95,6 @@ func Resemblance(text []byte) string {
 	return ""
 }
 
-// IsAmbiguous reports whether a line with a Resemblance must not become a value unless the user says so. Release 0.4
-// stored the other such lines as values, and scripts can rely on that.
-func IsAmbiguous(text []byte) bool {
-	o := membersOf(text)
-	return o.isKcats() || o.hasValueAndMore()
-}
-
 // kcatLine is a line of kcat -J.
 type kcatLine struct {
 	Topic     string          `json:"topic"`

@@ -28,7 +28,6 @@ func (in *inputLines) next() ([]byte, error) {
 	if err != nil || string(line) != "{" || in.parser.input == "text" {
 		return line, err
 	}
-	in.parser.indented = true
 	object, err := in.readObject()
 	if err == nil && in.parser.input == "" && !recordline.IsWritten(object) && recordline.Resemblance(object) == "" {
 		return []byte("{"), nil // The parser refuses it, because it may be meant as one value or as several.

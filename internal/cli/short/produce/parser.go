@@ -22,11 +22,8 @@ type parser struct {
 	reader *recordline.Reader
 	// input is text, json or raw, or empty until the first line has decided.
 	input string
-	// warnOfRecord reports a whole record among lines that were detected as text. It is nil if an option has
-	// chosen the format, and after the warning.
-	warnOfRecord func(format string, args ...any)
-	// indented is set once an object of several lines has been read.
-	indented       bool
+	// detectedText is set if the first line has decided for text, and no option has.
+	detectedText   bool
 	key, separator []byte // nil if not given
 	headers        []client.Header
 	tombstones     bool
@@ -58,9 +55,6 @@ func newParser(c *short.Call) (_ *parser, err error) {
 	}
 	if p.input == "raw" && c.Has("encoding") {
 		return nil, short.Usagef("--encoding cannot be combined with --input raw, which stores the bytes as they are")
-	}
-	if p.input == "" {
-		p.warnOfRecord = c.Warnf
 	}
 	p.headers, err = parseHeaders(c)
 	if err != nil {
@@ -103,9 +97,8 @@ func (p *parser) parse(ctx context.Context, line []byte) (record client.Producer
 			return record, err
 		}
 	}
-	watchesForRecords := p.warnOfRecord != nil && p.input == "text"
-	if watchesForRecords && bytes.HasPrefix(line, []byte(`{"topic":`)) && recordline.IsWritten(line) {
-		p.warnThatRecordsBecomeValues("The first line is text, but a later one is a whole record")
+	if p.detectedText && bytes.HasPrefix(line, []byte(`{"topic":`)) && recordline.IsWritten(line) {
+		return record, doubt{errors.New("it is a whole record, although the first line is text; " + chooseInput)}
 	}
 	isTombstone := len(line) == 0 && p.tombstones && p.separator == nil && p.input != "json"
 	switch {
@@ -138,9 +131,11 @@ func (p *parser) parse(ctx context.Context, line []byte) (record client.Producer
 	return record, nil
 }
 
-// doubt is the error for a first line that may not be meant as a value. Records cannot be taken back, so it
+// doubt is the error for a line that may not be meant as a value. Records cannot be taken back, so it
 // ends the command, and -i resolves it.
 type doubt struct{ error }
+
+const chooseInput = "-i json reads its key and value, and -i text stores each line as a value"
 
 // detectInput sets the format that the first line has.
 func (p *parser) detectInput(line []byte) error {
@@ -148,22 +143,15 @@ func (p *parser) detectInput(line []byte) error {
 	switch trimmed := string(bytes.TrimSpace(line)); {
 	case recordline.IsWritten(line):
 		p.input = "json"
-	case resemblance != "" && (p.indented || recordline.IsAmbiguous(line)):
-		return doubt{fmt.Errorf("it may be %s; -i json reads its key and value, and -i text stores each line as a value", resemblance)}
 	case resemblance != "":
-		p.input = "text"
-		p.warnThatRecordsBecomeValues("The first line may be " + resemblance)
+		return doubt{fmt.Errorf("it may be %s; %s", resemblance, chooseInput)}
 	case trimmed == "{" || trimmed == "[":
 		return doubt{errors.New("the JSON has several lines; jq -c puts each on one line, and -i raw stores all input as one value")}
 	default:
 		p.input = "text"
+		p.detectedText = true
 	}
 	return nil
-}
-
-func (p *parser) warnThatRecordsBecomeValues(observation string) {
-	p.warnOfRecord("%s. Each line is stored whole, as a value. -i json reads a line's key and value instead, and -i text ends this warning.", observation)
-	p.warnOfRecord = nil
 }
 
 func (p *parser) parseText(ctx context.Context, line []byte) (record client.ProducerRecord, err error) {

@@ -144,19 +144,26 @@ func TestAnIDThatIsNotTranslatedGetsAWarning(t *testing.T) {
 	}
 }
 
-// Release 0.4 stored these lines as values, so they get a warning and no refusal.
-func TestRecordsDoNotBecomeValuesInSilence(t *testing.T) {
+func TestRecordsBecomeValuesOnlyWithAnOption(t *testing.T) {
 	const written = `{"topic":"t","value":"v","valueFormat":"text"}` + "\n"
 	const printed = `{"topic":"t","value":"v","timestamp":3,"partition":0,"offset":0}` + "\n"
 	c := start(t)
-	c.expectWarning("# export\n"+written+written, "t", "a later one is a whole record", "-i json")
-	c.expectWarning(printed+printed, "t", "rpk", "-i json")
 	c.expectWarning(printed+written, "t -i text")
-	if got := c.read("t", 7); string(got[2].Value)+"\n" != written || string(got[4].Value)+"\n" != printed {
-		t.Errorf("stored %q and %q", got[2].Value, got[4].Value)
+	if got := c.read("t", 2); string(got[0].Value)+"\n" != printed || string(got[1].Value)+"\n" != written {
+		t.Errorf("stored %q and %q", got[0].Value, got[1].Value)
 	}
-	const indented = "{\n  \"value\": \"v\",\n  \"partition\": 0,\n  \"offset\": 0\n}\n"
-	if _, stderr, exit := c.run(produce.Command(), indented, "t"); exit != 1 || !strings.Contains(stderr, "rpk") {
-		t.Errorf("an indented record: exit %d: %s", exit, stderr)
+	for _, test := range []struct{ input, stored, want string }{
+		{printed + printed, "0 records", "line 1: it may be a record that rpk"},
+		{`{"Partition":0,"Offset":0,"Key":"k"}`, "0 records", "line 1: it may be a record that rpk"},
+		{"{\n  \"value\": \"v\",\n  \"partition\": 0,\n  \"offset\": 0\n}\n", "0 records", "line 1: it may be a record that rpk"},
+		{"# export\n" + written + written, "1 record", "line 2: it is a whole record"},
+	} {
+		stdout, stderr, exit := c.run(produce.Command(), test.input, "t")
+		if exit != 1 || !strings.HasPrefix(stdout, "Stored "+test.stored) || !strings.Contains(stderr, test.want) || !strings.Contains(stderr, "-i text") {
+			t.Errorf("%s: exit %d: %s%s", test.input, exit, stdout, stderr)
+		}
+	}
+	for _, value := range []string{`{"value":1}`, `{"key":"k"}`, `{"topic":"t","value":1}`, `{"sensor":"a","partition":1,"offset":2,"value":3}`} {
+		c.expectLast(value+"\n"+value, "", strings.Repeat("null|"+value+"|\n", 2))
 	}
 }
