@@ -16,7 +16,7 @@ async function download(page: Page, format?: string) {
   return readFile(await file.path(), 'utf8');
 }
 
-test('the first download has the lines of consume, which produce writes back', async ({ page, request }) => {
+test('the JSON download has the lines of consume, which produce writes back', async ({ page, request }) => {
   const [topic, copy] = [unique('awkward'), unique('copy')];
   await Promise.all([createTopic(topic), createTopic(copy)]);
   const schema = JSON.stringify({ type: 'record', name: 'Count', fields: [{ name: 'n', type: 'long' }] });
@@ -43,7 +43,7 @@ test('the first download has the lines of consume, which produce writes back', a
   expect(await stored(copy)).toBe(await stored(topic));
 });
 
-test('the JSON with keys and values as strings keeps its members', async ({ page, request }) => {
+test('the CSV download has the text that is shown', async ({ page, request }) => {
   const topic = unique('flat');
   await createTopic(topic);
   const data = { key: hex('ff00'), value: text('{"n": 1}'), headers: [{ name: 'source', value: text('web') }] };
@@ -51,9 +51,11 @@ test('the JSON with keys and values as strings keeps its members', async ({ page
   const { timestamp } = JSON.parse(await consume(topic)) as { timestamp: number };
   await page.goto(`/topics/${topic}`);
   await expect(rows(page)).toHaveCount(1);
-  expect(await download(page, 'JSON with keys and values as strings')).toBe(
-    `{"partition":0,"offset":0,"timestamp":${timestamp},"key":"ff00","keyFormat":"hex","value":"{\\"n\\": 1}","valueFormat":"json","headers":[{"name":"source","value":"web","format":"text"}],"problem":null}\n`,
-  );
+  expect((await download(page, 'CSV')).split('\r\n')).toEqual([
+    '\uFEFF"partition","offset","timestamp","key","keyFormat","value","valueFormat","headers","problem"',
+    `"0","0","${timestamp}","ff00","hex","{""n"": 1}","json","[{""name"":""source"",""value"":""web"",""format"":""text""}]",""`,
+    '',
+  ]);
 });
 
 test('a download reports records that were not decoded, and fails for one that was deleted', async ({ page, request }) => {

@@ -133,7 +133,7 @@ test('markup stays text, formulas stay text in CSV, and downloads have whole rec
   expect(csv).toContain(`"'@SUM(A1)","text","'=cmd|""/c calc""!A1"`);
   expect(csv).toContain(`"-5","text","' +1+1;'=2"`);
   expect(csv).toContain(`"'-1+2","text","${large}"`);
-  const values = (await download(page, 'jsonl'))
+  const values = (await download(page, 'lines'))
     .trimEnd()
     .split('\n')
     .map((line) => (JSON.parse(line) as { value: string }).value);

@@ -117,8 +117,7 @@ func TestRecordsOfOtherToolsAreReadOrRefusedByName(t *testing.T) {
 	}
 	const download = `{"partition":0,"offset":0,"timestamp":3,"key":"k","keyFormat":"text","value":"{\"a\":1}","valueFormat":"json","headers":[]`
 	for line, want := range map[string]string{
-		download + `,"problem":null}`: "console's download",
-		download + `}`:                "console's download",
+		download + `,"problem":null}`:                                  `no member "problem"`,
 		`{"offset":2,"key":"k","payload":{"a":1},"value_schema_id":1}`: "kcat has decoded",
 	} {
 		if _, err := newReader().Record(t.Context(), []byte(line)); err == nil || !strings.Contains(err.Error(), want) {

@@ -8,10 +8,6 @@ import (
 	"strings"
 )
 
-// ErrOldDownload is the error for the console's other JSON download. That has every key and value as a string, and no
-// schema ids or stored bytes.
-var ErrOldDownload = errors.New(`it is from the console's download "JSON with keys and values as strings", which does not determine a record's bytes; choose the console's first format, or use barnabas consume -o json`)
-
 // object is the members of a JSON object.
 type object map[string]json.RawMessage
 
@@ -50,29 +46,6 @@ func (o object) isPrintedRecord() bool {
 func (o object) isKcats() bool { return o.has("payload", "offset") }
 
 func (o object) hasValueAndMore() bool { return o.has("value", "key") || o.has("value", "headers") }
-
-// isOldDownload also recognizes a line whose member problem was removed, by a format that no Writer gives such a value.
-func (o object) isOldDownload() bool {
-	if o.has("topic") || !o.has("offset", "keyFormat", "valueFormat") {
-		return false
-	}
-	if o.has("problem") {
-		return true
-	}
-	for _, part := range []string{"key", "value"} {
-		var text string
-		isString := json.Unmarshal(o[part], &text) == nil
-		switch format := string(o[part+"Format"]); format {
-		case `"null"`:
-			return true
-		case `"json"`, `"avro"`, `"protobuf"`, `"jsonschema"`, `"msgpack"`:
-			if isString && isContainer([]byte(text)) && !o.has(part+"SchemaId") {
-				return true
-			}
-		}
-	}
-	return false
-}
 
 // IsWritten reports whether a line comes from a Writer, even if a program such as jq has changed it since, and is
 // not a value that happens to be JSON.

@@ -88,8 +88,6 @@ func parseLine(text []byte) (l line, err error) {
 		members = membersOf(text)
 	}
 	switch {
-	case members.isOldDownload():
-		return l, ErrOldDownload
 	case members.isKcats():
 		l, err = parseKcat(text)
 	case err != nil:

@@ -24,11 +24,6 @@ const KINDS = [
     label: 'JSON lines, as barnabas consume prints them',
     hint: 'Exact records, by partition and offset. barnabas produce writes them back unchanged.',
   },
-  {
-    value: 'jsonl',
-    label: 'JSON with keys and values as strings',
-    hint: 'One record per line, in the order of the list. It has the text that is shown, which may not determine the stored bytes.',
-  },
   { value: 'csv', label: 'CSV', hint: 'A cell that a spreadsheet would run as a formula gets a leading apostrophe.' },
 ];
 
@@ -53,12 +48,7 @@ function flatten(m: Message) {
   };
 }
 
-function save(name: string, kind: string, records: ReturnType<typeof flatten>[]) {
-  if (kind === 'jsonl')
-    return download(
-      `${name}.jsonl`,
-      records.map((record) => `${JSON.stringify(record)}\n`),
-    );
+function saveCsv(name: string, records: ReturnType<typeof flatten>[]) {
   const cell = (field: unknown) => (Array.isArray(field) ? JSON.stringify(field) : String(field ?? ''));
   downloadCsv(`${name}.csv`, [Object.keys(records[0] ?? {}), ...records.map((record) => Object.values(record).map(cell))]);
 }
@@ -101,7 +91,7 @@ export function DownloadDialog({
         throw new Error('The records are too large to download here. Choose fewer, or use barnabas consume.');
       setDone(records.push(flatten(m)));
     }
-    save(name, kind, records);
+    saveCsv(name, records);
   }
   const action = useAction(
     () => {

@@ -106,13 +106,6 @@ func TestIndentedRecordsAreReadAndNamedByTheirFirstLine(t *testing.T) {
 	}
 }
 
-func TestTheConsolesOtherDownloadStopsTheCommand(t *testing.T) {
-	const line = `{"partition":0,"offset":0,"timestamp":1,"key":"k","keyFormat":"text","value":"{\"n\": 1}","valueFormat":"json","headers":[],"problem":null}` + "\n"
-	if _, stderr, exit := start(t).run(produce.Command(), line+line, "t"); exit != 1 || strings.Count(stderr, "console's download") != 1 {
-		t.Errorf("exit %d: %s", exit, stderr)
-	}
-}
-
 func TestTheSummarySaysThatOnlySomeValuesHaveASchema(t *testing.T) {
 	c := start(t)
 	c.register("t-value", schemas.Avro, `"int"`)

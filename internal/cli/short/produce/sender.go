@@ -98,7 +98,7 @@ func (s *sender) sendLine(number int64, line []byte) error {
 	_, lacksSchema := errors.AsType[recordline.SchemaError](err)
 	_, isDoubtful := errors.AsType[doubt](err)
 	switch {
-	case isDoubtful, errors.Is(err, recordline.ErrOldDownload):
+	case isDoubtful:
 		return fmt.Errorf("stopped at line %d: %w", number, err)
 	case lacksSchema:
 		return tool.WithHint(fmt.Errorf("stopped at line %d: %w", number, err), "--schema and --key-schema choose another schema, or none.")
