@@ -7,9 +7,9 @@ import (
 	"unicode/utf8"
 	"unsafe"
 
+	"barnabas/internal/base/jsonstring"
 	"barnabas/internal/base/textfile"
 	"barnabas/internal/clientkit/recordtext"
-	"barnabas/internal/formats/schemas/jsonscan"
 )
 
 // AppendText appends a key, value or header for people to read, on one line. JSON stays valid JSON.
@@ -60,27 +60,15 @@ func appendEscaped(dst, text []byte) []byte {
 
 func appendRune(dst []byte, r rune) []byte {
 	if textfile.IsUnprintable(r) {
-		return jsonscan.AppendEscape(dst, r)
+		return jsonstring.AppendEscape(dst, r)
 	}
 	return utf8.AppendRune(dst, r)
 }
 
 // appendQuoted appends text as a JSON string, with the replacements of appendEscaped.
 func appendQuoted(dst []byte, text string) []byte {
-	dst = append(dst, '"')
-	for {
-		n := jsonscan.PlainPrefix(text)
-		dst = appendEscaped(dst, unsafe.Slice(unsafe.StringData(text), n)) // the prefix may have a DEL
-		if n == len(text) {
-			return append(dst, '"')
-		}
-		r, size := utf8.DecodeRuneInString(text[n:])
-		if r == '"' || r == '\\' {
-			dst = append(dst, '\\')
-		}
-		dst = appendRune(dst, r)
-		text = text[n+size:]
-	}
+	dst, _ = jsonstring.AppendEscaping(dst, text, textfile.IsUnprintable)
+	return dst
 }
 
 // asciiPrefix returns how many bytes at the start of text are printable ASCII. It tests sixteen at a time.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/tinylib/msgp/msgp"
 
+	"barnabas/internal/base/jsonstring"
 	"barnabas/internal/formats/schemas/jsontree"
 	"barnabas/internal/formats/schemas/limits"
 )
@@ -127,7 +128,7 @@ func (d *decoder) key(depth int) error {
 		return err
 	}
 	if d.out[start] != '"' {
-		d.out = jsontree.AppendString(d.out[:start], string(d.out[start:]))
+		d.out = jsonstring.Append(d.out[:start], string(d.out[start:]))
 	}
 	d.out = append(d.out, ':')
 	return nil
@@ -164,7 +165,7 @@ func (d *decoder) scalar(kind msgp.Type) (err error) {
 	case msgp.StrType:
 		var text []byte
 		text, d.in, err = msgp.ReadStringZC(d.in)
-		d.out = jsontree.AppendString(d.out, text)
+		d.out = jsonstring.AppendBytes(d.out, text)
 	case msgp.BinType:
 		var data []byte
 		data, d.in, err = msgp.ReadBytesZC(d.in)

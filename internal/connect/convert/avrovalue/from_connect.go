@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"barnabas/connect"
+	"barnabas/internal/base/jsonstring"
 	"barnabas/internal/connect/convert/codec"
 	"barnabas/internal/formats/schemas"
 	"barnabas/internal/formats/schemas/avro"
@@ -47,7 +48,7 @@ func (p *printer) key(name string) { p.out = jsontree.AppendKey(p.out, name) }
 func (p *printer) member(name, text string) {
 	if text != "" {
 		p.key(name)
-		p.out = jsontree.AppendString(p.out, text)
+		p.out = jsonstring.Append(p.out, text)
 	}
 }
 
@@ -139,7 +140,7 @@ func (p *printer) declare(k avro.Kind, name string, s *connect.Schema) (full str
 			if len(parts) == 1 {
 				full = "." + full
 			}
-			p.out = jsontree.AppendString(p.out, full)
+			p.out = jsonstring.Append(p.out, full)
 			return full, false
 		}
 		full = name + strconv.Itoa(n)
@@ -195,7 +196,7 @@ func (p *printer) required(s *connect.Schema) {
 		p.raw(`,"symbols":[`)
 		for _, symbol := range codec.Symbols(s, p.enumKey(s)) {
 			p.comma()
-			p.out = jsontree.AppendString(p.out, symbol.Key)
+			p.out = jsonstring.Append(p.out, symbol.Key)
 		}
 		p.raw("]")
 	case avro.Fixed:
@@ -257,7 +258,7 @@ func (p *printer) properties(s *connect.Schema) {
 			p.raw(`,"connect.parameters":{`)
 			for _, parameter := range parameters {
 				p.key(parameter.Key)
-				p.out = jsontree.AppendString(p.out, parameter.Value)
+				p.out = jsonstring.Append(p.out, parameter.Value)
 			}
 			p.raw("}")
 		}
@@ -301,7 +302,7 @@ func (p *printer) value(s *connect.Schema, v connect.Value) {
 	case t == connect.Boolean:
 		p.out = strconv.AppendBool(p.out, v.Bool())
 	case t == connect.String:
-		p.out = jsontree.AppendString(p.out, v.Text())
+		p.out = jsonstring.Append(p.out, v.Text())
 	case t == connect.Bytes:
 		b := v.Bytes()
 		if size, err := strconv.ParseUint(parameter(s, fixedSize), 10, 16); err == nil && s.Logical() == connect.Decimal {

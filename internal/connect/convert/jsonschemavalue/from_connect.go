@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"barnabas/connect"
+	"barnabas/internal/base/jsonstring"
 	"barnabas/internal/connect/convert/codec"
 	"barnabas/internal/connect/convert/jsonvalue"
 	"barnabas/internal/formats/schemas/jsontree"
@@ -47,7 +48,7 @@ func (p *printer) key(name string) { p.out = jsontree.AppendKey(p.out, name) }
 func (p *printer) member(name, text string) {
 	if text != "" {
 		p.key(name)
-		p.out = jsontree.AppendString(p.out, text)
+		p.out = jsonstring.Append(p.out, text)
 	}
 }
 
@@ -107,7 +108,7 @@ func (p *printer) required(s *connect.Schema, index int) {
 			p.raw(`,"connect.parameters":{`)
 		}
 		p.key(parameter.Key)
-		p.out = jsontree.AppendString(p.out, parameter.Value)
+		p.out = jsonstring.Append(p.out, parameter.Value)
 		opened = true
 	}
 	if opened {
@@ -188,7 +189,7 @@ func (p *printer) enum(s *connect.Schema) bool {
 		if symbol.Key == nullSymbol {
 			p.raw("null")
 		} else {
-			p.out = jsontree.AppendString(p.out, symbol.Key)
+			p.out = jsonstring.Append(p.out, symbol.Key)
 		}
 	}
 	p.raw("]")

@@ -5,14 +5,12 @@ import (
 	"errors"
 	"math"
 	"strconv"
-	"unicode/utf16"
-	"unicode/utf8"
 
 	"barnabas/connect"
 	"barnabas/internal/base/java"
+	"barnabas/internal/base/jsonstring"
 	"barnabas/internal/connect/convert/codec"
 	"barnabas/internal/connect/convert/textvalue"
-	"barnabas/internal/formats/schemas/jsonscan"
 	"barnabas/internal/formats/schemas/limits"
 )
 
@@ -141,7 +139,7 @@ func (e *Encoder) value(dst []byte, p *plan, v connect.Value, depth int) ([]byte
 	}
 	switch v.Type() {
 	case connect.String:
-		text, valid := appendString(dst, v.Text())
+		text, valid := jsonstring.AppendEscaping(dst, v.Text(), needsSurrogates)
 		if !valid && e.RejectInvalidText {
 			return nil, errors.New("the string is not UTF-8")
 		} else if !valid {
@@ -281,31 +279,8 @@ func appendFloat(dst []byte, f float64, bits int) []byte {
 // AppendString appends s in quotes as Jackson does, which escapes the code points above U+FFFF.
 // A byte that is not UTF-8 becomes U+FFFD.
 func AppendString(dst []byte, s string) []byte {
-	dst, _ = appendString(dst, s)
+	dst, _ = jsonstring.AppendEscaping(dst, s, needsSurrogates)
 	return dst
 }
 
-// appendString also reports whether s is UTF-8.
-func appendString(dst []byte, s string) (_ []byte, valid bool) {
-	valid = true
-	dst = append(dst, '"')
-	for {
-		n := jsonscan.PlainPrefix(s)
-		dst = append(dst, s[:n]...)
-		if n == len(s) {
-			return append(dst, '"'), valid
-		}
-		r, size := utf8.DecodeRuneInString(s[n:])
-		s = s[n+size:]
-		switch {
-		case r > 0xFFFF:
-			high, low := utf16.EncodeRune(r)
-			dst = jsonscan.AppendEscape(jsonscan.AppendEscape(dst, high), low)
-		case r >= utf8.RuneSelf:
-			valid = valid && size > 1
-			dst = utf8.AppendRune(dst, r)
-		default:
-			dst = jsonscan.AppendEscape(dst, r)
-		}
-	}
-}
+func needsSurrogates(r rune) bool { return r > 0xFFFF }

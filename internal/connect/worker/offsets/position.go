@@ -15,7 +15,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/base/java"
-	"barnabas/internal/formats/schemas/jsontree"
+	"barnabas/internal/base/jsonstring"
 )
 
 // Encode returns a position as JSON, or nil for nil. The keys are in the order of a Java
@@ -44,7 +44,7 @@ func AppendPosition(dst []byte, p connect.Position) ([]byte, error) {
 			dst = append(dst, ',')
 		}
 		var err error
-		dst, err = appendScalar(append(jsontree.AppendString(dst, key), ':'), p[key])
+		dst, err = appendScalar(append(jsonstring.Append(dst, key), ':'), p[key])
 		if err != nil {
 			return nil, fmt.Errorf("the entry %q of a source partition or offset %w", key, err)
 		}
@@ -60,7 +60,7 @@ func appendScalar(dst []byte, value any) ([]byte, error) {
 	case value == nil:
 		return append(dst, "null"...), nil
 	case v.Kind() == reflect.String:
-		return jsontree.AppendString(dst, v.String()), nil
+		return jsonstring.Append(dst, v.String()), nil
 	case v.Kind() == reflect.Bool:
 		return strconv.AppendBool(dst, v.Bool()), nil
 	case v.CanInt():
@@ -106,7 +106,7 @@ func Decode(text []byte) (p connect.Position, err error) {
 
 // recordKey returns the key in the offsets topic of a partition that is already encoded.
 func recordKey(connector, partition string) []byte {
-	key := append(jsontree.AppendString([]byte{'['}, connector), ',')
+	key := append(jsonstring.Append([]byte{'['}, connector), ',')
 	return append(append(key, partition...), ']')
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"barnabas/internal/base/jsonstring"
 	"barnabas/internal/formats/schemas/jsontree"
 	"barnabas/internal/formats/schemas/limits"
 )
@@ -132,7 +133,7 @@ func (d *decoder) scalar(n *Node) error {
 	case Double:
 		d.out = jsontree.AppendFloat(d.out, d.in.Double(), 64)
 	case String:
-		d.out = jsontree.AppendString(d.out, d.in.Bytes())
+		d.out = jsonstring.AppendBytes(d.out, d.in.Bytes())
 	case Bytes:
 		d.out = jsontree.AppendLatin1(d.out, d.in.Bytes())
 	case Fixed:
@@ -142,7 +143,7 @@ func (d *decoder) scalar(n *Node) error {
 		if err != nil {
 			return err
 		}
-		d.out = jsontree.AppendString(d.out, n.Symbols[i])
+		d.out = jsonstring.Append(d.out, n.Symbols[i])
 	}
 	return d.in.Err
 }
@@ -183,7 +184,7 @@ func (d *decoder) collection(n *Node, depth int, keys *[][]byte) error {
 				if keys != nil {
 					*keys = append(*keys, key)
 				}
-				d.out = append(jsontree.AppendString(d.out, key), ':')
+				d.out = append(jsonstring.AppendBytes(d.out, key), ':')
 			}
 			if err := d.value(n.Element, depth); err != nil {
 				return limits.At(strconv.Itoa(i), err)

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"barnabas/internal/base/jsonstring"
 	"barnabas/internal/formats/schemas/jsontree"
 )
 
@@ -117,7 +118,7 @@ func appendRepaired(dst []byte, v jsontree.Value, role string) []byte {
 			switch {
 			case role == "fields" && name == "order":
 				if order := strings.ToLower(member.Text()); order != "ascending" {
-					dst = jsontree.AppendString(jsontree.AppendKey(dst, name), order)
+					dst = jsonstring.Append(jsontree.AppendKey(dst, name), order)
 				}
 			case name == "type", role != "fields" && (name == "fields" || name == "items" || name == "values"):
 				dst = appendRepaired(jsontree.AppendKey(dst, name), member, name)

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 
+	"barnabas/internal/base/jsonstring"
 	"barnabas/internal/formats/schemas/jsontree"
 )
 
@@ -111,7 +112,7 @@ func appendNormalDefault(dst []byte, n *Node, v jsontree.Value) []byte {
 			return jsontree.AppendFloat(dst, float64(float32(x)), 32)
 		}
 	case v.Kind() == jsontree.String && (n.Kind == Bytes || n.Kind == Fixed):
-		return jsontree.AppendString(dst, toLatin1(v.Text()))
+		return jsonstring.Append(dst, toLatin1(v.Text()))
 	case v.Kind() == jsontree.Array && n.Kind == Array:
 		dst = append(dst, '[')
 		for i, item := range v.Items() {

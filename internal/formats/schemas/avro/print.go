@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"barnabas/internal/base/jsonstring"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/formats/schemas/jsontree"
 )
@@ -39,7 +40,7 @@ func outline(n *Node) string {
 
 func (p *printer) raw(s string)    { p.out = append(p.out, s...) }
 func (p *printer) key(name string) { p.out = jsontree.AppendKey(p.out, name) }
-func (p *printer) string(s string) { p.out = jsontree.AppendString(p.out, s) }
+func (p *printer) string(s string) { p.out = jsonstring.Append(p.out, s) }
 
 func (p *printer) member(name, value string) {
 	p.key(name)

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"unicode/utf8"
 
+	"barnabas/internal/base/jsonstring"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/formats/schemas/jsontree"
 	"barnabas/internal/formats/schemas/limits"
@@ -64,7 +65,7 @@ func (d *decoder) tryReadable(n *Node, depth int) (exact bool, err error) {
 		return d.readableMap(n, depth+1)
 	case n.Kind == String:
 		text := d.in.Bytes()
-		d.out = jsontree.AppendString(d.out, text)
+		d.out = jsonstring.AppendBytes(d.out, text)
 		return utf8.Valid(text), nil
 	case n.Kind == Float:
 		x := d.in.Float()
@@ -162,7 +163,7 @@ func (d *decoder) logical(n *Node, f form) (exact bool, err error) {
 		d.out = appendUUID(d.out, content)
 		return true, nil
 	case f.notation == asUUID:
-		d.out = jsontree.AppendString(d.out, content)
+		d.out = jsonstring.AppendBytes(d.out, content)
 		_, err := parseUUID(string(content))
 		return err == nil, nil
 	case f.notation == asBigDecimal:

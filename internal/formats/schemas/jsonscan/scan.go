@@ -7,7 +7,7 @@
 // Files:
 //
 //	scan.go      Scanner
-//	escape.go    the escapes of strings
+//	escape.go    reading the escapes of strings
 //	outline.go   validating a whole text, and finding its members
 //	verbatim.go  text that need not be parsed, because it would be written back unchanged
 package jsonscan
@@ -16,6 +16,8 @@ import (
 	"fmt"
 	"strings"
 	"unicode/utf8"
+
+	"barnabas/internal/base/jsonstring"
 )
 
 // Scanner reads tokens from Text[Pos:]. The caller may set Pos to read a value again.
@@ -72,7 +74,7 @@ func (s *Scanner) Quoted() (content string, escaped bool, missing string) {
 	text := s.Text
 	start := s.Pos + 1
 	for i := start; ; {
-		i += PlainPrefix(text[i:])
+		i += jsonstring.PlainPrefix(text[i:])
 		s.Pos = i
 		if i == len(text) {
 			return "", false, "a closing quote"

@@ -3,6 +3,8 @@ package jsonscan
 import (
 	"slices"
 	"strings"
+
+	"barnabas/internal/base/jsonstring"
 )
 
 // Rules say what a parser and its writer leave unchanged. No writer keeps white space, \/ or \uXXXX.
@@ -188,14 +190,14 @@ func (v *Verbatim) learn(names []string) {
 
 func (v *Verbatim) string(s string, i int) int {
 	for i++; ; {
-		i += PlainPrefix(s[i:])
+		i += jsonstring.PlainPrefix(s[i:])
 		if hasByte(s, i, '"') {
 			return i + 1
 		}
 		size := 2
 		if !hasByte(s, i, '\\') {
 			size = multibytePrefix(s[i:], v.rules.MaxRune)
-		} else if i+1 == len(s) || s[i+1] == '/' || strings.IndexByte(escapeLetters, s[i+1]) < 0 {
+		} else if i+1 == len(s) || strings.IndexByte(`"\bfnrt`, s[i+1]) < 0 {
 			return -1
 		}
 		if size == 0 {

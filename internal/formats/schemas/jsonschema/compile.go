@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"barnabas/internal/base/jsonstring"
 	"barnabas/internal/formats/schemas/jsonformat"
 	"barnabas/internal/formats/schemas/jsontree"
 	"barnabas/internal/formats/schemas/limits"
@@ -342,7 +343,7 @@ func appendShape(dst []byte, keyword string, v jsontree.Value) []byte {
 	switch keyword {
 	case "properties", "patternProperties", "dependencies", "dependentSchemas":
 		for _, m := range jsontree.SortedMembers(v) {
-			dst = jsontree.AppendString(dst, m.Name)
+			dst = jsonstring.Append(dst, m.Name)
 			if m.Value.Kind() == jsontree.Array {
 				dst = appendCanonical(dst, m.Value)
 			}

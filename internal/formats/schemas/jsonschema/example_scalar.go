@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"barnabas/internal/base/jsonstring"
 	"barnabas/internal/formats/schemas/jsontree"
 )
 
@@ -53,7 +54,7 @@ func exampleStrings(t term) [][]byte {
 			last, _ := utf8.DecodeLastRuneInString(s)
 			s += strings.Repeat(string(last), min(missing, exampleBytes))
 		}
-		texts = append(texts, jsontree.AppendString(nil, s))
+		texts = append(texts, jsonstring.Append(nil, s))
 	}
 	for _, n := range t.nodes {
 		if s := formatExample(jsontree.StringOf(n.source.Get("format"))); s != "" && len(texts) < exampleTerms {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"barnabas/internal/formats/schemas/jsonscan"
+	"barnabas/internal/base/jsonstring"
 )
 
 // Style selects how Append writes a value. The zero style keeps the order of
@@ -29,7 +29,7 @@ func Append(dst []byte, v Value, style Style) []byte {
 	}
 	switch v.Kind() {
 	case String:
-		return AppendString(dst, v.Text())
+		return jsonstring.Append(dst, v.Text())
 	case Array:
 		dst = append(dst, '[')
 		for i, item := range v.Items() {
@@ -82,33 +82,7 @@ func AppendKey(dst []byte, name string) []byte {
 	if dst[len(dst)-1] != '{' {
 		dst = append(dst, ',')
 	}
-	return append(AppendString(dst, name), ':')
-}
-
-// AppendString writes s in quotes. It escapes only what JSON requires, and
-// replaces bytes that are not UTF-8 with U+FFFD.
-func AppendString[T string | []byte](dst []byte, s T) []byte {
-	dst = append(dst, '"')
-	start := 0
-	for i := 0; i < len(s); {
-		c := s[i]
-		switch {
-		case c >= utf8.RuneSelf:
-			r, size := utf8.DecodeRuneInString(string(s[i:min(i+utf8.UTFMax, len(s))]))
-			if r == utf8.RuneError && size == 1 {
-				dst = utf8.AppendRune(append(dst, s[start:i]...), r)
-				start = i + 1
-			}
-			i += size
-		case c < ' ' || c == '"' || c == '\\':
-			dst = jsonscan.AppendEscape(append(dst, s[start:i]...), rune(c))
-			i++
-			start = i
-		default:
-			i++
-		}
-	}
-	return append(append(dst, s[start:]...), '"')
+	return append(jsonstring.Append(dst, name), ':')
 }
 
 // AppendLatin1 writes a string with one code point for each byte of data.
@@ -116,7 +90,7 @@ func AppendLatin1(dst, data []byte) []byte {
 	dst = append(dst, '"')
 	for _, c := range data {
 		if c < ' ' || c == '"' || c == '\\' {
-			dst = jsonscan.AppendEscape(dst, rune(c))
+			dst = jsonstring.AppendEscape(dst, rune(c))
 		} else {
 			dst = utf8.AppendRune(dst, rune(c))
 		}

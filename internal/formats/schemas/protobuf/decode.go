@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"barnabas/internal/base/jsonstring"
 	"barnabas/internal/formats/schemas/jsontree"
 	"barnabas/internal/formats/schemas/limits"
 )
@@ -376,7 +377,7 @@ func (d *decoder) single(f *field, v value, depth int) error {
 		if f.checkUTF8 && !utf8.Valid(v.data) {
 			return errors.New("the string is not UTF-8")
 		}
-		d.out = jsontree.AppendString(d.out, v.data)
+		d.out = jsonstring.AppendBytes(d.out, v.data)
 	case f.kind == protoreflect.BytesKind:
 		d.out = append(base64.StdEncoding.AppendEncode(append(d.out, '"'), v.data), '"')
 	default:
@@ -417,7 +418,7 @@ func (d *decoder) number(f *field, bits uint64) {
 		if name, ok := f.enum.names[int32(bits)]; f.enum.null {
 			d.out = append(d.out, "null"...)
 		} else if ok {
-			d.out = jsontree.AppendString(d.out, name)
+			d.out = jsonstring.Append(d.out, name)
 		} else {
 			d.out = strconv.AppendInt(d.out, int64(bits), 10)
 		}

@@ -5,7 +5,7 @@ import (
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"barnabas/internal/formats/schemas/jsontree"
+	"barnabas/internal/base/jsonstring"
 )
 
 // An example has optional fields only up to these limits. Required fields go
@@ -112,7 +112,7 @@ func (w *exampleWriter) member(m *message, f *field, depth int) bool {
 	if w.out[len(w.out)-1] != '{' {
 		w.text(",")
 	}
-	w.out = append(jsontree.AppendString(w.out, name), ':')
+	w.out = append(jsonstring.Append(w.out, name), ':')
 	switch {
 	case f.isMap:
 		key := "0"

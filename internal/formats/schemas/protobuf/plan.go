@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"barnabas/internal/formats/schemas/jsontree"
+	"barnabas/internal/base/jsonstring"
 )
 
 // message holds what conversion and comparison need of a message type, in plain
@@ -102,7 +102,7 @@ func (p *planner) add(m *message, d protoreflect.FieldDescriptor) {
 		f.name = "[" + string(d.FullName()) + "]"
 		jsonName = f.name
 	}
-	f.key = string(jsontree.AppendString(nil, jsonName)) + ":"
+	f.key = string(jsonstring.Append(nil, jsonName)) + ":"
 	if o := RealOneof(d); o != nil {
 		f.oneof = o.Index() + 1
 		m.oneofs = max(m.oneofs, f.oneof)

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"barnabas/internal/base/jsonstring"
 	"barnabas/internal/formats/schemas/jsontree"
 	"barnabas/internal/formats/schemas/limits"
 )
@@ -194,7 +195,7 @@ func (d *decoder) wellKnown(m *message, values []value, depth int) error {
 				return fmt.Errorf("the path %s has no JSON form", limits.Quote(path))
 			}
 		}
-		d.out = jsontree.AppendString(d.out, strings.Join(paths, ","))
+		d.out = jsonstring.Append(d.out, strings.Join(paths, ","))
 		return nil
 	}
 	two := lastTwo(values)
@@ -238,7 +239,7 @@ func (d *decoder) any(two [2]value, depth int) error {
 	}
 	packed, err := d.schema.packedType(string(url))
 	if err != nil && d.anys == keepUnknownAny {
-		d.out = jsontree.AppendString(append(d.out, `{"@type":`...), url)
+		d.out = jsonstring.AppendBytes(append(d.out, `{"@type":`...), url)
 		d.out = base64.StdEncoding.AppendEncode(append(d.out, `,"@bytes":"`...), data)
 		d.out = append(d.out, `"}`...)
 		return nil
@@ -246,7 +247,7 @@ func (d *decoder) any(two [2]value, depth int) error {
 	if err != nil {
 		return err
 	}
-	d.out = jsontree.AppendString(append(d.out, `{"@type":`...), url)
+	d.out = jsonstring.AppendBytes(append(d.out, `{"@type":`...), url)
 	if packed.wellKnown != ordinary {
 		d.out = append(d.out, `,"value":`...)
 		err = d.message(packed, data, depth)

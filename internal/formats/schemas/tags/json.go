@@ -1,6 +1,9 @@
 package tags
 
-import "barnabas/internal/formats/schemas/jsontree"
+import (
+	"barnabas/internal/base/jsonstring"
+	"barnabas/internal/formats/schemas/jsontree"
+)
 
 const tagsMember = "confluent:tags"
 
@@ -74,7 +77,7 @@ func appendTags(dst []byte, tags []string) []byte {
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		dst = jsontree.AppendString(dst, tag)
+		dst = jsonstring.Append(dst, tag)
 	}
 	return append(dst, ']')
 }

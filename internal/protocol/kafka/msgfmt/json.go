@@ -4,10 +4,9 @@ import (
 	"encoding/base64"
 	"math"
 	"strconv"
-	"strings"
-	"unicode/utf8"
 
 	"barnabas/internal/base/java"
+	"barnabas/internal/base/jsonstring"
 )
 
 // JSON appends one JSON value as Apache Kafka's converters print it: fields in
@@ -109,22 +108,4 @@ func (j *JSON) NullString(v *string) {
 
 // String writes a string. As Java does when it decodes UTF-8, each bad sequence
 // becomes a replacement character.
-func (j *JSON) String(v string) {
-	const hex = "0123456789ABCDEF"
-	j.buf = append(j.buf, '"')
-	for _, c := range v {
-		switch {
-		case c == '"' || c == '\\':
-			j.buf = append(j.buf, '\\', byte(c))
-		case c >= 0x20:
-			j.buf = utf8.AppendRune(j.buf, c)
-		default:
-			if i := strings.IndexRune("\b\t\n\f\r", c); i >= 0 {
-				j.buf = append(j.buf, '\\', "btnfr"[i])
-			} else {
-				j.buf = append(j.buf, '\\', 'u', '0', '0', hex[c>>4], hex[c&15])
-			}
-		}
-	}
-	j.buf = append(j.buf, '"')
-}
+func (j *JSON) String(v string) { j.buf = jsonstring.Append(j.buf, v) }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/jsonstring"
 	"barnabas/internal/formats/registryclient"
 	"barnabas/internal/formats/schemas/jsontree"
 	"barnabas/internal/httpd"
@@ -326,7 +327,7 @@ func (b *batch) response() []byte {
 			failure.Code = backend.CodeKafka // this version's code for a record that must not be sent again
 		}
 		out = strconv.AppendInt(append(out, `{"partition":null,"offset":null,"error_code":`...), int64(failure.Code), 10)
-		out = append(jsontree.AppendString(append(out, `,"error":`...), failure.Message), '}')
+		out = append(jsonstring.Append(append(out, `,"error":`...), failure.Message), '}')
 	}
 	out = append(out, ']')
 	for part, name := range parts() {

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/jsonstring"
 	"barnabas/internal/formats/registryclient"
-	"barnabas/internal/formats/schemas/jsontree"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/restproxy/backend"
 )
@@ -36,7 +36,7 @@ type consumedRecord struct {
 
 // appendRecord appends a record's JSON without its closing brace. On an error it returns dst.
 func (a *API) appendRecord(ctx context.Context, dst []byte, formats [2]backend.Format, r *client.Record) ([]byte, error) {
-	out := jsontree.AppendString(append(dst, `{"topic":`...), r.Topic)
+	out := jsonstring.Append(append(dst, `{"topic":`...), r.Topic)
 	for part, data := range [2][]byte{r.Key, r.Value} {
 		var err error
 		name := parts()[part]

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"barnabas/internal/base/jsonstring"
 	"barnabas/internal/formats/registryclient"
 	"barnabas/internal/formats/schemas"
 	"barnabas/internal/formats/schemas/jsontree"
@@ -121,7 +122,7 @@ func (b *Backend) AppendJSON(ctx context.Context, dst []byte, f Format, at regis
 	case f == Binary:
 		return append(base64.StdEncoding.AppendEncode(append(dst, '"'), data), '"'), nil
 	case f == String:
-		return jsontree.AppendString(dst, strings.ToValidUTF8(string(data), "\uFFFD")), nil
+		return jsonstring.Append(dst, strings.ToValidUTF8(string(data), "\uFFFD")), nil
 	case f == JSON:
 		parser := parsers.Get().(*jsontree.Parser)
 		defer parsers.Put(parser)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"barnabas/connect"
+	"barnabas/internal/base/jsonstring"
 	"barnabas/internal/connect/connectors/cdc"
 	"barnabas/internal/connect/drivers/dbconn"
 )
@@ -235,24 +236,9 @@ func hstoreJSON(s *cdc.Scratch, pairs []connect.Value) connect.Value {
 		if v.IsNull() {
 			s.Buffer = append(s.Buffer, "null"...)
 		} else {
-			s.Buffer = appendJSONString(s.Buffer, v.Bytes())
+			s.Buffer = jsonstring.AppendUnchecked(s.Buffer, v.Bytes())
 		}
 	}
 	s.Buffer = append(s.Buffer, '}')
 	return s.Text(start)
-}
-
-func appendJSONString(dst, text []byte) []byte {
-	dst = append(dst, '"')
-	for _, c := range text {
-		switch short := strings.IndexByte("\"\\\b\f\n\r\t", c); {
-		case short >= 0:
-			dst = append(dst, '\\', `"\bfnrt`[short])
-		case c < ' ':
-			dst = append(dst, '\\', 'u', '0', '0', '0'+c>>4, "0123456789ABCDEF"[c&15])
-		default:
-			dst = append(dst, c)
-		}
-	}
-	return append(dst, '"')
 }

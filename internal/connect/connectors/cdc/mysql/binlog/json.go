@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+
+	"barnabas/internal/base/jsonstring"
 )
 
 // The type codes of binary JSON.
@@ -143,19 +145,7 @@ func (w *jsonWriter) double(f float64) {
 	}
 }
 
-func (w *jsonWriter) text(s []byte) {
-	w.out = append(w.out, '"')
-	for _, b := range s {
-		if b >= ' ' && b != '"' && b != '\\' {
-			w.out = append(w.out, b)
-		} else if i := bytes.IndexByte([]byte("\"\\\b\f\n\r\t"), b); i >= 0 {
-			w.out = append(w.out, '\\', `"\bfnrt`[i])
-		} else {
-			w.out = fmt.Appendf(w.out, `\u%04X`, b)
-		}
-	}
-	w.out = append(w.out, '"')
-}
+func (w *jsonWriter) text(s []byte) { w.out = jsonstring.AppendUnchecked(w.out, s) }
 
 // opaque prints a value that has an SQL type.
 func (w *jsonWriter) opaque(t Type, data []byte) bool {
