@@ -54,7 +54,7 @@ func (w *rowWriter) rewriteTimes(rows []byte, start int) (_ []byte, err error) {
 		dst, name = rowbinary.CopyName(dst, &in)
 		i := w.table.columnOf(name)
 		if i < 0 {
-			dst = append(dst, rowbinary.NextValue(&in)...)
+			dst = append(dst, in.Unchecked()...)
 			continue
 		}
 		c := &w.table.columns[i]

@@ -131,6 +131,38 @@ func (s *Scanner) Number() (number string, whole bool) {
 	return number, end == point
 }
 
+// Unchecked reads the next value or name and returns its text. It checks nothing, so it also serves a reader that
+// accepts more than JSON, such as nan and bytes that are not UTF-8.
+func (s *Scanner) Unchecked() string {
+	s.Peek()
+	start := s.Pos
+	for depth := 0; s.Pos < len(s.Text); s.Pos++ {
+		switch c := s.Text[s.Pos]; {
+		case c == '"':
+			s.skipToClosingQuote()
+		case c == '[', c == '{':
+			depth++
+		case depth == 0 && (c == ',' || c == ':' || c == ']' || c == '}'):
+			return strings.TrimRight(s.Text[start:s.Pos], " \t\r\n")
+		case c == ']', c == '}':
+			depth--
+		}
+	}
+	return s.Text[start:]
+}
+
+// skipToClosingQuote stops at the last byte if the string is not closed. On short strings it is faster than Quoted.
+func (s *Scanner) skipToClosingQuote() {
+	i := s.Pos + 1
+	for i < len(s.Text) && s.Text[i] != '"' {
+		if s.Text[i] == '\\' {
+			i++
+		}
+		i++
+	}
+	s.Pos = min(i, len(s.Text)-1)
+}
+
 // DigitsEnd returns the end of the digits at text[i:].
 func DigitsEnd(text string, i int) int {
 	for i < len(text) && text[i]-'0' <= 9 {

@@ -46,3 +46,14 @@ func TestLeadingZerosAreReadOnlyOnRequest(t *testing.T) {
 		}
 	}
 }
+
+func TestUncheckedReadsOneValueOfAnyKind(t *testing.T) {
+	for text, want := range map[string]string{
+		` nan , 1`: `nan`, `"a,\"]": 1`: `"a,\"]"`, `[{"a":"}"},2]}`: `[{"a":"}"},2]`, "\"\xff\n\"]": "\"\xff\n\"", `"open\`: `"open\`,
+	} {
+		s := Scanner{Text: text}
+		if got := s.Unchecked(); got != want {
+			t.Errorf("%q: got %q, want %q", text, got, want)
+		}
+	}
+}

@@ -16,5 +16,4 @@
 //	time.go       dates and timestamps, with the logical types of Kafka, Avro and Debezium
 //	check.go      the same limits for numbers that the server parses from JSON
 //	json_time.go  times in JSON, in forms that mean the same to every server
-//	json_scan.go  finding the values of a JSON text
 package rowbinary

@@ -64,13 +64,13 @@ func (e *Encoder) RewriteTimes(dst []byte, t *Type, in *jsonscan.Scanner, times 
 	}
 	switch first := in.Peek(); {
 	case t.isTime():
-		return e.rewriteTime(dst, t, NextValue(in), times)
+		return e.rewriteTime(dst, t, in.Unchecked(), times)
 	case t.hasTime && first == '[' && (t.Kind == Array || t.Kind == Tuple):
 		return e.rewriteElements(dst, t, in, times)
 	case t.hasTime && first == '{' && (t.Kind == Map || t.Kind == Tuple):
 		return e.rewriteElements(dst, t, in, times)
 	}
-	return append(dst, NextValue(in)...), nil
+	return append(dst, in.Unchecked()...), nil
 }
 
 // rewriteElements is RewriteTimes for an array or an object.
@@ -89,7 +89,7 @@ func (e *Encoder) rewriteElements(dst []byte, t *Type, in *jsonscan.Scanner, tim
 			}
 		}
 		if position < 0 {
-			dst = append(dst, NextValue(in)...)
+			dst = append(dst, in.Unchecked()...)
 		} else {
 			dst, err = e.RewriteTimes(dst, t.elements[position], in, times)
 		}
@@ -219,4 +219,27 @@ func (j *JSONTimes) isSeconds(whole int64, text string) bool {
 		}
 	}
 	return mayBeSeconds && j.Integers != Ticks
+}
+
+// CopyName copies the name of an object's next member with its colon, and also returns the name.
+func CopyName(dst []byte, in *jsonscan.Scanner) (_ []byte, name string) {
+	quoted := in.Unchecked()
+	dst = append(dst, quoted...)
+	if in.Accept(':') {
+		dst = append(dst, ':')
+	}
+	name, _ = unquote(quoted)
+	return dst, name
+}
+
+// unquote returns the content of a string, and any other value as it is.
+func unquote(value string) (text string, quoted bool) {
+	if len(value) < len(`""`) || value[0] != '"' || value[len(value)-1] != '"' {
+		return value, false
+	}
+	text = value[1 : len(value)-1]
+	if strings.Contains(text, `\`) {
+		text = string(jsonscan.AppendUnescaped(nil, []byte(text)))
+	}
+	return text, true
 }
