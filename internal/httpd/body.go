@@ -3,6 +3,7 @@ package httpd
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"io"
 	"os"
@@ -126,32 +127,26 @@ func (r *Request) DecodeJSON(data []byte, v any) error {
 	return nil
 }
 
-// countValues returns about the number of values in JSON text, or an error if it exceeds a limit.
+// countValues returns about the number of values in JSON text, or an error if it exceeds a limit. It stops at a
+// syntax error, which Unmarshal reports before it decodes anything.
 func countValues(data []byte) (values int, err error) {
-	depth := 0
-	for i := 0; i < len(data); i++ {
-		switch data[i] {
-		case '"':
-			for i++; i < len(data) && data[i] != '"'; i++ {
-				if data[i] == '\\' {
-					i++
-				}
-			}
-		case '{', '[':
-			depth++
-			if depth > maxDepth {
-				return 0, Errorf(400, "The JSON is nested more than %d levels deep.", maxDepth)
-			}
-		case ',':
+	// These options accept what Unmarshal accepts, so that no value escapes the count.
+	decoder := jsontext.NewDecoder(bytes.NewBuffer(data), json.DefaultOptionsV1())
+	for {
+		if _, err := decoder.ReadToken(); err != nil {
+			return values, nil
+		}
+		if decoder.StackDepth() > maxDepth {
+			return 0, Errorf(400, "The JSON is nested more than %d levels deep.", maxDepth)
+		}
+		// The first value of an array or object is counted with its container. An object's length includes the names.
+		if kind, length := decoder.StackIndex(decoder.StackDepth()); (kind == '[' && length > 1) || (kind == '{' && length > 2 && length%2 == 0) {
 			values++
-			if values >= maxValues {
-				return 0, Errorf(413, "The JSON has more than %d values.", maxValues)
-			}
-		case '}', ']':
-			depth--
+		}
+		if values >= maxValues {
+			return 0, Errorf(413, "The JSON has more than %d values.", maxValues)
 		}
 	}
-	return values, nil
 }
 
 // jsonType returns the JSON Schema type that encoding/json uses for t, or "" if it can be any.

@@ -3,6 +3,7 @@ package schemas
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
 	"strings"
 )
 
@@ -21,18 +22,10 @@ const (
 
 // pretty indents a schema that is JSON. It keeps the order of members and the digits of numbers.
 func pretty(text string) string {
-	depth := 0
+	decoder := jsontext.NewDecoder(strings.NewReader(text), json.DefaultOptionsV1())
 	added := 0
-	for _, c := range []byte(text) {
-		switch c {
-		case '{', '[':
-			depth++
-			added += 4 * depth
-		case ',':
-			added += 2 * depth
-		case '}', ']':
-			depth = max(0, depth-1)
-		}
+	for _, err := decoder.ReadToken(); err == nil; _, err = decoder.ReadToken() {
+		added += 2 * decoder.StackDepth() // A token starts at most one line.
 	}
 	var b bytes.Buffer
 	if added > maxIndentBytes || json.Indent(&b, []byte(text), "", "  ") != nil {

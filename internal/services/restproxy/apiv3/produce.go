@@ -238,7 +238,7 @@ func (c call) writeReports(ctx context.Context, stream httpd.Stream, deliveries 
 }
 
 // splitter cuts a stream into JSON objects without parsing them, so that one that is malformed
-// inside does not end the stream.
+// inside does not end the stream. A jsontext.Decoder cannot go on after a syntax error.
 type splitter struct {
 	request *httpd.Request
 	in      *bufio.Reader
