@@ -3,9 +3,13 @@ package tool
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
+	"io"
 	"reflect"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -33,55 +37,55 @@ func DecodeJSONFile(data []byte, v any) error {
 	if len(bytes.TrimSpace(text)) == 0 {
 		return AdminOperationError("%s: the file is empty", invalid)
 	}
-	var syntax *json.SyntaxError
-	var mismatch *json.UnmarshalTypeError
-	switch err := json.Unmarshal(text, v); {
-	case err == nil:
-		return nil
-	case errors.As(err, &syntax):
-		at := max(syntax.Offset-1, 0)
-		for at > 0 && !utf8.RuneStart(text[at]) {
-			at--
-		}
-		if before := bytes.TrimSpace(text[:at]); bytes.HasSuffix(before, []byte(",")) && bytes.ContainsAny(text[at:at+1], "]}") {
-			comma := int64(bytes.LastIndexByte(text[:at], ','))
-			return AdminOperationError("%s: %s: remove the comma before '%c'", invalid, textPosition(text, comma), text[at])
-		}
-		if r, size := utf8.DecodeRune(text[at:]); size > 1 {
-			// The code point tells a typographic quote or space from the one that it looks like.
-			return AdminOperationError("%s: %s: invalid character %#U", invalid, textPosition(text, at), r)
-		}
-		return AdminOperationError("%s: %s: %v", invalid, textPosition(text, at), err)
-	case errors.As(err, &mismatch):
-		where := textPosition(text, max(mismatch.Offset-1, 0))
-		if mismatch.Field != "" {
-			where += ", field " + mismatch.Field
-		}
-		found, _, _ := strings.Cut(mismatch.Value, " ")
-		if literal, ok := valueEndingAt(text, mismatch.Offset); ok {
-			found += " " + literal
-		}
-		return AdminOperationError("Expected %s at %s, but found %s", jsonTypeName(mismatch.Type), where, found)
-	default:
-		return AdminOperationError("%s: %v", invalid, err)
+	// Like Apache Kafka's tools, this accepts a repeated name. The errors of version 2 have the position and the value.
+	err = jsonv2.Unmarshal(text, v, json.DefaultOptionsV1(), json.ReportErrorsWithLegacySemantics(false))
+	if mismatch, ok := errors.AsType[*jsonv2.SemanticError](err); ok {
+		return describeMismatch(text, mismatch)
 	}
+	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		return AdminOperationError("%s: %s: %s", invalid, textPosition(text, syntax.ByteOffset), describeSyntax(text, syntax))
+	}
+	return err
 }
 
-// valueEndingAt returns the string, number or boolean that ends at an offset of valid JSON.
-func valueEndingAt(text []byte, offset int64) (literal string, ok bool) {
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.UseNumber()
-	for {
-		token, err := decoder.Token()
-		if err != nil || decoder.InputOffset() > offset {
-			return "", false
-		}
-		if _, composite := token.(json.Delim); decoder.InputOffset() == offset && !composite {
-			if s, isString := token.(string); isString {
-				return fmt.Sprintf("%.80q", s), true
-			}
-			return fmt.Sprintf("%.80s", fmt.Sprint(token)), true
-		}
+func describeSyntax(text []byte, syntax *jsontext.SyntacticError) string {
+	rest := text[syntax.ByteOffset:]
+	next := bytes.TrimSpace(bytes.TrimPrefix(rest, []byte(",")))
+	switch r, size := utf8.DecodeRune(rest); {
+	case errors.Is(syntax, io.ErrUnexpectedEOF):
+		return "unexpected end of JSON input"
+	case r == ',' && bytes.IndexAny(next, "]}") == 0:
+		return fmt.Sprintf("remove the comma before '%c'", next[0])
+	case size > 1:
+		// The code point tells a typographic quote or space from the one that it looks like.
+		return fmt.Sprintf("invalid character %#U", r)
+	}
+	return syntax.Err.Error()
+}
+
+func describeMismatch(text []byte, mismatch *jsonv2.SemanticError) error {
+	where := textPosition(text, mismatch.ByteOffset)
+	if mismatch.JSONPointer != "" {
+		where += ", field " + strings.Join(slices.Collect(mismatch.JSONPointer.Tokens()), ".")
+	}
+	return AdminOperationError("Expected %s at %s, but found %s", jsonTypeName(mismatch.GoType), where, describeValue(text[mismatch.ByteOffset:]))
+}
+
+// describeValue names the JSON value at the start of text.
+func describeValue(text []byte) string {
+	switch token, err := jsontext.NewDecoder(bytes.NewReader(text)).ReadToken(); {
+	case err != nil:
+		return "invalid JSON"
+	case token.Kind() == '[':
+		return "array"
+	case token.Kind() == '{':
+		return "object"
+	case token.Kind() == '"':
+		return fmt.Sprintf("string %.80q", token)
+	case token.Kind() == '0':
+		return fmt.Sprintf("number %.80s", token)
+	default:
+		return token.String()
 	}
 }
 
