@@ -1,13 +1,10 @@
 package short
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
-	"fmt"
 	"io"
 	"strings"
-	"unicode"
 
 	"barnabas/internal/cli/tool"
 )
@@ -25,21 +22,14 @@ func (c *Call) Print(v any, header []string, rows [][]string) error {
 
 // PrintJSON writes one indented document. It also escapes the control characters that JSON allows.
 func (c *Call) PrintJSON(v any) error {
-	var document, escaped bytes.Buffer
+	var document strings.Builder
 	encoder := json.NewEncoder(&document)
 	encoder.SetEscapeHTML(false)
 	encoder.SetIndent("", "  ")
 	if err := encoder.Encode(v); err != nil {
 		return err
 	}
-	for _, r := range document.String() {
-		if r > '~' && unicode.In(r, unicode.Cc, unicode.Bidi_Control) {
-			fmt.Fprintf(&escaped, `\u%04x`, r)
-		} else {
-			escaped.WriteRune(r)
-		}
-	}
-	_, err := escaped.WriteTo(c.Stdout)
+	_, err := io.WriteString(c.Stdout, tool.PrintableJSON(document.String()))
 	return err
 }
 

@@ -30,6 +30,20 @@ func Printable(text string) string {
 	return out.String()
 }
 
+// PrintableJSON escapes the control characters and the overrides of the text direction that encoding/json leaves in
+// a document's strings.
+func PrintableJSON(document string) string {
+	var out strings.Builder
+	for _, r := range document {
+		if r > '~' && textfile.IsUnprintable(r) {
+			fmt.Fprintf(&out, `\u%04x`, r)
+		} else {
+			out.WriteRune(r)
+		}
+	}
+	return out.String()
+}
+
 // Width returns the length of a text's Printable form in UTF-16 units, by which Apache Kafka's
 // tools align columns.
 func Width(text string) (units int) {

@@ -9,7 +9,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"unicode"
 
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/textfile"
@@ -18,22 +17,12 @@ import (
 	"barnabas/internal/connect/worker/task"
 )
 
-// printJSON prints a document. Encoding escapes only the first 32 control characters, so it escapes
-// the others, and overrides of the text direction, itself.
 func (c *call) printJSON(v any) error {
 	text, err := json.MarshalIndent(v, "", "  ")
 	if err != nil {
 		return err
 	}
-	var out strings.Builder
-	for _, r := range string(text) {
-		if r != '\n' && unicode.In(r, unicode.Cc, unicode.Bidi_Control) {
-			fmt.Fprintf(&out, `\u%04x`, r)
-		} else {
-			out.WriteRune(r)
-		}
-	}
-	_, err = fmt.Fprintln(c.Stdout, out.String())
+	_, err = fmt.Fprintln(c.Stdout, tool.PrintableJSON(string(text)))
 	return err
 }
 
