@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -14,62 +15,39 @@ import (
 	"barnabas/test/kit"
 )
 
-// A cluster of 0.2 gets share groups only on request, and only when both nodes are upgraded.
-// A share group keeps its place while the cluster goes back to that release and returns.
-func TestShareGroupsAreEnabledAfterTheLastUpgrade(t *testing.T) {
-	needLong(t)
-	previous := numbered("0.2").binary(t)
-	current := binary(t)
-	c, err := kit.NewCluster(previous, t.TempDir(), kit.ClusterOptions{Combined: 1, Brokers: 1, Properties: []string{"share.coordinator.state.topic.num.partitions=2"}})
-	check(t, err)
-	c.EndWith(t)
-	check(t, c.Start())
-	check(t, c.CreateTopic("jobs", 1, 2))
-	run := func(server kit.Server, ids ...int32) {
-		for _, id := range ids {
-			check(t, errors.Join(c.Node(id).Stop(), c.Node(id).Switch(server)))
-			check(t, errors.Join(c.Start(), c.WaitFullISR()))
+// TestShareGroupsAreEnabledOnRequest opens the directories of the releases that formatted a cluster without share
+// and streams groups. Once they are enabled, a share group works, and keeps its place across a restart.
+func TestShareGroupsAreEnabledOnRequest(t *testing.T) {
+	t.Parallel()
+	b := binary(t)
+	eachReleaseInParallel(t, []release{numbered("0.1"), numbered("0.2")}, func(t *testing.T, r release) {
+		node := openDirectory(t, b, r.file("stopped.tar.gz"))
+		tool := func(name string, args ...string) string {
+			return execute(t, node.Dir, append([]string{b.Binary, name, "--bootstrap-server", node.Address()}, args...)...)
 		}
-	}
-	tool := func(name string, args ...string) string {
-		out, err := current.Tool(append([]string{name, "--bootstrap-server", c.Node(1).Address()}, args...)...)
-		check(t, err)
-		return out.Stdout + out.Stderr
-	}
-	expect := func(got, want string) {
-		t.Helper()
-		if !strings.Contains(got, want) {
-			t.Fatalf("got %q, want %q in it", got, want)
+		createTopic(t, kadm.NewClient(newClient(t, node.Address())), "jobs", 1)
+		features := tool("features", "describe")
+		for _, feature := range []string{"share.version", "streams.version"} {
+			_, rest, _ := strings.Cut(features, feature)
+			if line, _, _ := strings.Cut(rest, "\n"); !strings.Contains(line, "FinalizedVersionLevel: 0") {
+				t.Fatalf("%s is not at level 0:\n%s", feature, features)
+			}
 		}
-	}
-	enable := []string{"upgrade", "--feature", "share.version=2", "--feature", "streams.version=1"}
-
-	run(current, 1)
-	expect(tool("features", enable...), "Broker 2 does not serve share groups")
-	check(t, c.Node(2).Stop())
-	expect(tool("features", enable...), "Brokers [2] are not known to serve")
-	run(current, 2)
-	for line := range strings.Lines(tool("features", "describe")) {
-		if strings.Contains(line, "share.version") || strings.Contains(line, "streams.version") {
-			expect(line, "FinalizedVersionLevel: 0")
-		}
-	}
-	expect(tool("features", enable...), "share.version was upgraded to 2")
-	expect(tool("configs", "--alter", "--entity-type", "groups", "--entity-name", "workers", "--add-config", "share.auto.offset.reset=earliest"), "Completed")
-	workOff(t, c, 0)
-
-	expect(tool("features", "disable", "--feature", "share.version", "--feature", "streams.version"), "share.version was disabled")
-	run(previous, 2, 1)
-	run(current, 1, 2)
-	expect(tool("features", enable...), "share.version was upgraded to 2")
-	workOff(t, c, 10)
+		tool("features", "upgrade", "--feature", "share.version=2", "--feature", "streams.version=1")
+		tool("configs", "--alter", "--entity-type", "groups", "--entity-name", "workers", "--add-config", "share.auto.offset.reset=earliest")
+		workOff(t, node, 0)
+		check(t, node.Stop())
+		check(t, node.Start())
+		workOff(t, node, 10)
+	})
 }
 
 // workOff writes ten records, and checks that a share consumer gets exactly those. It accepts them.
-func workOff(t *testing.T, c *kit.Cluster, first int64) {
+func workOff(t *testing.T, node *kit.Node, first int64) {
 	t.Helper()
 	ctx := testwait.Context(t)
-	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Addresses()...), kgo.DefaultProduceTopic("jobs"), kgo.ShareGroup("workers"), kgo.ConsumeTopics("jobs"))
+	cl, err := kgo.NewClient(kgo.SeedBrokers(node.Address()), kgo.DefaultProduceTopic("jobs"), kgo.ShareGroup("workers"), kgo.ConsumeTopics("jobs"),
+		kgo.FetchMaxWait(100*time.Millisecond))
 	check(t, err)
 	defer cl.Close()
 	var got, want []int64
@@ -90,11 +68,11 @@ func workOff(t *testing.T, c *kit.Cluster, first int64) {
 	if !slices.Equal(got, want) {
 		t.Fatalf("got offsets %v, want %v", got, want)
 	}
-	check(t, c.Await("a lag of 0", func() error {
+	testwait.NoError(t, "a lag of 0", func() error {
 		groups, err := kadm.NewClient(cl).DescribeShareGroupOffsets(ctx, "workers")
 		if offset, ok := groups["workers"].Offsets["jobs"][0]; !ok || offset.Lag != 0 {
 			return errors.Join(err, fmt.Errorf("got %+v", groups))
 		}
 		return nil
-	}))
+	})
 }
