@@ -16,6 +16,9 @@ import (
 	"barnabas/test/kit"
 )
 
+// writesClusterBackups reports whether r has the command cluster backup.
+func (r release) writesClusterBackups() bool { return !r.has("0.6") }
+
 // recordBackup adds what only cluster backup protects to a node with tiered topics, and runs that command.
 // Release 0.3 writes a generation, and later ones write a journal.
 func recordBackup(t *testing.T, b *kit.Barnabas, node *kit.Node) {

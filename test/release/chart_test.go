@@ -15,7 +15,7 @@ import (
 // TestChartValuesAreKept describes the defaults of the Helm chart, and the values that its schema accepts.
 func TestChartValuesAreKept(t *testing.T) {
 	t.Parallel()
-	expectFacts(t, "chart-values", since("0.4"), func(t *testing.T) []string {
+	expectFacts(t, "chart-values", func(t *testing.T) []string {
 		var defaults, schema map[string]any
 		check(t, yaml.Unmarshal(chartFile(t, "values.yaml"), &defaults))
 		check(t, json.Unmarshal(chartFile(t, "values.schema.json"), &schema))

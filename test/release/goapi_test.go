@@ -10,40 +10,37 @@ import (
 	"strings"
 	"testing"
 
-	"golang.org/x/exp/apidiff"
 	"golang.org/x/tools/go/gcexportdata"
 	"golang.org/x/tools/go/packages"
 )
 
+// goKind marks the changes of the Go API in breaks.txt.
+const goKind = "go"
+
 // exportFile holds the released types of a public package as compiler export data.
-func (r release) exportFile(path string) string {
-	return r.file(strings.ReplaceAll(strings.TrimPrefix(path, "barnabas/"), "/", "_") + ".export")
+func exportFile(path string) string {
+	return interfaceFile(strings.ReplaceAll(strings.TrimPrefix(path, "barnabas/"), "/", "_") + ".export")
 }
 
 func TestGoAPIIsCompatible(t *testing.T) {
 	t.Parallel()
+	needLastRelease(t)
 	public := publicPackages(t)
-	eachRelease(t, releases, func(t *testing.T, r release) {
-		if recording() {
-			writeLines(t, r.file("packages.txt"), slices.Sorted(maps.Keys(public)))
-			for path, p := range public {
-				var data bytes.Buffer
-				check(t, gcexportdata.Write(&data, nil, p)) // without source positions
-				check(t, os.WriteFile(r.exportFile(path), data.Bytes(), 0o644))
-			}
+	if recording() {
+		for path, p := range public {
+			var data bytes.Buffer
+			check(t, gcexportdata.Write(&data, nil, p)) // without source positions
+			check(t, os.WriteFile(exportFile(path), data.Bytes(), 0o644))
 		}
-		for _, path := range readLines(t, r.file("packages.txt")) {
-			if public[path] == nil {
-				t.Errorf("the package %s is missing", path)
-				continue
-			}
-			for _, change := range apidiff.Changes(releasedPackage(t, r, path), public[path]).Changes {
-				if !change.Compatible {
-					t.Errorf("%s: %s", path, strings.TrimSpace(change.Message))
-				}
-			}
+	}
+	check(t, compareFacts(t, "packages", slices.Collect(maps.Keys(public))))
+	var changes []string
+	for _, path := range readLines(t, interfaceFile("packages.txt")) {
+		if public[path] != nil {
+			changes = append(changes, incompatibleChanges(releasedPackage(t, path), public[path])...)
 		}
-	})
+	}
+	check(t, judge(intendedBreaks(t), goKind, changes))
 }
 
 // publicPackages returns the packages of the tree that another module can import, by path.
@@ -69,8 +66,8 @@ func publicPackages(t *testing.T) map[string]*types.Package {
 	return public
 }
 
-func releasedPackage(t *testing.T, r release, path string) *types.Package {
-	data, err := os.ReadFile(r.exportFile(path))
+func releasedPackage(t *testing.T, path string) *types.Package {
+	data, err := os.ReadFile(exportFile(path))
 	check(t, err)
 	released, err := gcexportdata.Read(bytes.NewReader(data), token.NewFileSet(), map[string]*types.Package{}, path)
 	check(t, err)

@@ -47,7 +47,9 @@ func TestReleasedShareAndStreamsGroupsContinue(t *testing.T) {
 		cl := newClient(t, node.Address(), kgo.MaxVersions(nil))
 		continueShareGroup(t, cl)
 		continueStreamsGroup(t, cl)
-		expectKept(t, r.file("share-routes.txt"), routeFacts(t, node, "GET /shares/why?group="+shareGroup, ""))
+		if r == lastRelease {
+			check(t, compareFacts(t, "share-routes", routeFacts(t, node, "GET /shares/why?group="+shareGroup, "")))
+		}
 		expectNoDamage(t, node)
 	})
 }

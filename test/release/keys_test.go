@@ -1,6 +1,7 @@
 package release
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -18,10 +19,10 @@ import (
 // Streams and of the remote store.
 func TestKeysAreKept(t *testing.T) {
 	t.Parallel()
-	expectFacts(t, "plugin-keys", platformReleases, pluginKeys)
-	expectFacts(t, "store-keys", since("0.3"), storeKeys)
-	expectFacts(t, "defaults", platformReleases, documentedDefaults)
-	expectFacts(t, "service-keys", platformReleases, func(t *testing.T) (facts []string) {
+	expectFacts(t, "plugin-keys", pluginKeys)
+	expectFacts(t, "store-keys", storeKeys)
+	expectFacts(t, "defaults", documentedDefaults)
+	expectFacts(t, "service-keys", func(t *testing.T) (facts []string) {
 		keys := keysToProbe(t)
 		for command, modes := range serviceModes {
 			for _, mode := range modes {
@@ -140,14 +141,10 @@ func documentedDefaults(t *testing.T) (facts []string) {
 	return facts
 }
 
-// pageOfDefaults returns the file that has the defaults which the baselines list under a page.
+// pageOfDefaults returns the file that has the defaults which the baseline lists under a page.
 func pageOfDefaults(t *testing.T, page string) string {
 	moved := map[string]string{"streams/running": "streams/properties", "operate/tiered-storage": "operate/tiered-storage-stores"}
-	own := filepath.Join(tree(t), "docs", moved[page]+".md")
-	if _, err := os.Stat(own); err == nil {
-		return own
-	}
-	return filepath.Join(tree(t), "docs", page+".md")
+	return filepath.Join(tree(t), "docs", cmp.Or(moved[page], page)+".md")
 }
 
 // serviceModes are, for each command, the settings under which it reads further keys. No
@@ -169,16 +166,14 @@ var probeSettings = []string{
 	"unknown.key=",
 }
 
-// keysToProbe returns the keys of the baselines. For a recording, it returns every string in the
+// keysToProbe returns the keys of the baseline. For a recording, it returns every string in the
 // services' source that could be a key, alone and after each that could be a prefix. A key that
 // ends in ".*" stands for a prefix.
 func keysToProbe(t *testing.T) []string {
 	keys := map[string]bool{"listeners.https.ssl.keystore.location": true, "admin.listeners.https.ssl.keystore.location": true}
 	if !recording() {
-		for _, r := range platformReleases {
-			for _, line := range readLines(t, r.file("service-keys.txt")) {
-				keys[strings.TrimSuffix(strings.Fields(line)[1], ":")] = true
-			}
+		for _, line := range readLines(t, interfaceFile("service-keys.txt")) {
+			keys[strings.TrimSuffix(strings.Fields(line)[1], ":")] = true
 		}
 		return slices.Collect(maps.Keys(keys))
 	}

@@ -120,9 +120,21 @@ func eachReleaseInParallel(t *testing.T, of []release, test func(*testing.T, rel
 	})
 }
 
-// file is the path of a baseline.
+// file is the path of a baseline of stored state.
 func (r release) file(name string) string {
 	return filepath.Join(repository, "test", "release", "testdata", r.number, name)
+}
+
+// interfaceFile is the path of a baseline of the last release's interfaces.
+func interfaceFile(name string) string {
+	return filepath.Join(repository, "test", "release", "testdata", "interfaces", name)
+}
+
+// needLastRelease skips a test of interfaces while the state of an earlier release is recorded.
+func needLastRelease(t *testing.T) {
+	if recording() && *record != lastRelease.number {
+		t.Skip("only the last release has baselines of its interfaces")
+	}
 }
 
 // creating has a *sync.Mutex for each path that once was called with.

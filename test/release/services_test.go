@@ -21,9 +21,9 @@ func TestServicesAreKept(t *testing.T) {
 	t.Parallel()
 	node, services := startServices(t, binary(t))
 	for name, s := range services {
-		expectFacts(t, name+"-routes", platformReleases, func(t *testing.T) []string { return serviceRoutes(t, s) })
+		expectFacts(t, name+"-routes", func(t *testing.T) []string { return serviceRoutes(t, s) })
 	}
-	expectFacts(t, "service-metrics", platformReleases, func(t *testing.T) (facts []string) {
+	expectFacts(t, "service-metrics", func(t *testing.T) (facts []string) {
 		for name, s := range services {
 			for _, fact := range metricFacts(request(t, s, "GET /metrics", "")) {
 				facts = append(facts, name+" "+fact)
@@ -31,16 +31,16 @@ func TestServicesAreKept(t *testing.T) {
 		}
 		return facts
 	})
-	expectFacts(t, "console-clusters", since("0.3"), func(t *testing.T) []string { return consoleClusters(t, node, services) })
-	expectFacts(t, "connector-gauges", since("0.3"), connectorGauges)
-	expectFacts(t, "short-commands", since("0.4"), func(t *testing.T) []string { return shortCommandResults(t, node, services["schema-registry"]) })
+	expectFacts(t, "console-clusters", func(t *testing.T) []string { return consoleClusters(t, node, services) })
+	expectFacts(t, "connector-gauges", connectorGauges)
+	expectFacts(t, "short-commands", func(t *testing.T) []string { return shortCommandResults(t, node, services["schema-registry"]) })
 	store := backupStore{dir: t.TempDir()}
 	backup := startBackup(t, binary(t), node, "store="+store.url())
-	expectFacts(t, "backup-routes", since("0.4"), func(t *testing.T) []string { return serviceRoutes(t, backup) })
-	expectFacts(t, "backup-metrics", since("0.4"), func(t *testing.T) []string { return metricFacts(request(t, backup, "GET /metrics", "")) })
+	expectFacts(t, "backup-routes", func(t *testing.T) []string { return serviceRoutes(t, backup) })
+	expectFacts(t, "backup-metrics", func(t *testing.T) []string { return metricFacts(request(t, backup, "GET /metrics", "")) })
 	standby := follow(t, binary(t), startNewNode(t, binary(t)), store)
-	expectFacts(t, "standby-routes", since("0.5"), func(t *testing.T) []string { return serviceRoutes(t, standby) })
-	expectFacts(t, "standby-metrics", since("0.5"), func(t *testing.T) []string { return metricFacts(request(t, standby, "GET /metrics", "")) })
+	expectFacts(t, "standby-routes", func(t *testing.T) []string { return serviceRoutes(t, standby) })
+	expectFacts(t, "standby-metrics", func(t *testing.T) []string { return metricFacts(request(t, standby, "GET /metrics", "")) })
 }
 
 // consoleClusters starts a console with a named cluster, which refuses a key that it does not know.

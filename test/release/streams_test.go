@@ -118,8 +118,7 @@ func TestStreamsContinueFromReleasedState(t *testing.T) {
 			for _, topic := range a.topics {
 				createTopic(t, kadm.NewClient(newClient(t, node.Address())), topic, 1)
 			}
-			output := a.run(t, node, a.first.input, a.first.results)
-			writeLines(t, r.file("streams-metrics.txt"), linesAfter("metric ", output))
+			a.run(t, node, a.first.input, a.first.results)
 			check(t, node.Stop())
 			pack(t, archive, node.Dir, "data", "state")
 		}
@@ -128,8 +127,8 @@ func TestStreamsContinueFromReleasedState(t *testing.T) {
 			t.Parallel()
 			output := a.run(t, openDirectory(t, binary(t), archive), a.second.input, results)
 			expectLines(t, linesAfter("restored ", output), []string{"memory"})
-			if gone := without(readLines(t, r.file("streams-metrics.txt")), linesAfter("metric ", output)); len(gone) > 0 {
-				t.Errorf("metrics removed or changed since the release: %q", gone)
+			if r == lastRelease {
+				check(t, compareFacts(t, "streams-metrics", linesAfter("metric ", output)))
 			}
 		})
 		t.Run("changelogs", func(t *testing.T) {

@@ -1,7 +1,6 @@
 package release
 
 import (
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -21,54 +20,41 @@ import (
 	"barnabas/test/kit"
 )
 
-// TestSurfaceIsKept describes the program as one fact a line. Every line of each
+// TestSurfaceIsKept describes the program as one fact a line. Every line of the last
 // release must still be true.
 func TestSurfaceIsKept(t *testing.T) {
 	t.Parallel()
 	b := binary(t)
 	node := startUsedNode(t, b)
-	expectFacts(t, "commands", releases, func(t *testing.T) []string { return commands(t, b) })
-	expectFacts(t, "aliases", since("0.4"), commandAliases)
-	expectFacts(t, "configuration", releases, configurationKeys)
-	expectFacts(t, "routes", releases, func(t *testing.T) []string { return routes(t, node) })
-	expectFacts(t, "metrics", releases, func(t *testing.T) []string { return append(declaredMetrics(t), servedMetrics(t, node)...) })
-	expectFacts(t, "requests", releases, func(t *testing.T) []string { return requestVersions(t, node) })
+	expectFacts(t, "commands", func(t *testing.T) []string { return commands(t, b) })
+	expectFacts(t, "aliases", commandAliases)
+	expectFacts(t, "configuration", configurationKeys)
+	expectFacts(t, "routes", func(t *testing.T) []string { return routes(t, node) })
+	expectFacts(t, "metrics", func(t *testing.T) []string { return append(declaredMetrics(t), servedMetrics(t, node)...) })
+	expectFacts(t, "requests", func(t *testing.T) []string { return requestVersions(t, node) })
 }
 
-// replacements has the released facts that were changed on purpose, each with what must hold instead.
-// docs/operate/upgrade.md announces each.
-var replacements = map[string]string{
-	// The local copy of a segment is deleted only after the store has verified the upload.
-	"operate/tiered-storage storage.aws.checksum.check.enabled: false": "operate/tiered-storage storage.aws.checksum.check.enabled: true",
-}
-
-// expectFacts is a subtest that compares facts with the baseline NAME.txt of some releases.
-func expectFacts(t *testing.T, name string, of []release, facts func(*testing.T) []string) {
+// expectFacts is a subtest that compares facts with the last release's baseline NAME.txt.
+func expectFacts(t *testing.T, name string, facts func(*testing.T) []string) {
 	t.Run(name, func(t *testing.T) {
-		found := facts(t)
-		eachRelease(t, of, func(t *testing.T, r release) {
-			file := r.file(name + ".txt")
-			if recording() {
-				writeLines(t, file, slices.Compact(slices.Sorted(slices.Values(found))))
-			}
-			released := readLines(t, file)
+		needLastRelease(t)
+		err := compareFacts(t, name, facts(t))
+		if err != nil && strings.HasSuffix(name, "metrics") {
 			// Some metrics appear a moment after their cause.
-			testwait.NoError(t, "the released facts", func() error {
-				gone := slices.DeleteFunc(without(released, found), func(fact string) bool {
-					replacement, changed := replacements[fact]
-					return changed && slices.Contains(found, replacement)
-				})
-				if len(gone) > 0 && strings.HasSuffix(name, "metrics") {
-					found = facts(t)
-					return fmt.Errorf("removed or changed since the release:\n%s", strings.Join(gone, "\n"))
-				}
-				if len(gone) > 0 {
-					t.Errorf("removed or changed since the release:\n%s", strings.Join(gone, "\n"))
-				}
-				return nil
-			})
-		})
+			testwait.NoError(t, "the released metrics", func() error { return compareFacts(t, name, facts(t)) })
+			return
+		}
+		check(t, err)
 	})
+}
+
+// compareFacts requires each fact of the last release's baseline NAME.txt, apart from the intended breaks.
+func compareFacts(t *testing.T, name string, found []string) error {
+	file := interfaceFile(name + ".txt")
+	if recording() {
+		writeLines(t, file, slices.Compact(slices.Sorted(slices.Values(found))))
+	}
+	return judge(intendedBreaks(t), name, without(readLines(t, file), found))
 }
 
 // startUsedNode starts a node that has a topic with a record and a group with an offset.
@@ -146,28 +132,19 @@ func tableRows(t *testing.T, page string, visit func(section string, cells []str
 	}
 }
 
-// releasedWords maps the words of the configuration reference to those of the baseline.
-var releasedWords = map[string]string{
-	"restart": "at start", "restart (dynamic in Apache Kafka)": "at start (Apache's broker also while it runs)",
-	"cluster-wide": "running", "per broker": "running, one broker", "supported": "yes",
-}
-
 // configurationKeys reads the page that is generated from the key registry; a unit
 // test keeps the two equal. A key may gain an effect, but not lose one.
 func configurationKeys(t *testing.T) (facts []string) {
 	tableRows(t, "docs/reference/configuration.md", func(section string, cells []string) {
-		for i := range cells {
-			cells[i] = cmp.Or(releasedWords[cells[i]], cells[i])
-		}
 		key := section + " " + cells[0]
 		facts = append(facts, key+": "+cells[1])
-		if cells[2] != "" && cells[2] != "at start" {
+		if cells[2] != "" && cells[2] != "restart" {
 			facts = append(facts, key+": "+cells[2])
 		}
 		if !strings.HasPrefix(cells[3], "refused") {
 			facts = append(facts, key+": accepted")
 		}
-		if cells[3] == "yes" {
+		if cells[3] == "supported" {
 			facts = append(facts, key+": honoured")
 		}
 	})

@@ -26,23 +26,25 @@ var tieredTopics = []string{"plain", "gzip", "transactions"}
 // deletedTopicsFile is where a node keeps the ids of deleted tiered topics.
 const deletedTopicsFile = "remote-topics-deleted"
 
-// TestReleasedTieredStorage opens a node and the directory that it tiers to. That directory also has
-// a backup.
+// TestReleasedTieredStorage opens a node and the directory that it tiers to. Up to 0.5, that directory
+// also has a backup.
 func TestReleasedTieredStorage(t *testing.T) {
 	t.Parallel()
 	b := binary(t)
 	eachReleaseInParallel(t, since("0.3"), func(t *testing.T, r release) {
 		if recording() {
-			recordTiered(t, b, r.file("tiered.tar.gz"))
+			recordTiered(t, b, r)
 		}
 		t.Run("topics continue", func(t *testing.T) {
 			t.Parallel()
 			continueTiered(t, b, r)
 		})
-		t.Run("backup is restored", func(t *testing.T) {
-			t.Parallel()
-			restoreBackup(t, b, r)
-		})
+		if r.writesClusterBackups() {
+			t.Run("backup is restored", func(t *testing.T) {
+				t.Parallel()
+				restoreBackup(t, b, r)
+			})
+		}
 	})
 }
 
@@ -67,7 +69,7 @@ func prepareReleasedNode(t *testing.T, b *kit.Barnabas) *kit.Node {
 func storeOf(dir string) string { return filepath.Join(dir, "remote") }
 
 // recordTiered uploads segments with two leader epochs and with a committed and an aborted transaction.
-func recordTiered(t *testing.T, b *kit.Barnabas, archive string) {
+func recordTiered(t *testing.T, b *kit.Barnabas, r release) {
 	node := prepareReleasedNode(t, b)
 	check(t, os.Mkdir(storeOf(node.Dir), 0o755))
 	check(t, node.Format())
@@ -100,9 +102,11 @@ func recordTiered(t *testing.T, b *kit.Barnabas, archive string) {
 		return err
 	})
 	trim(t, admin, "gzip", 17) // the log then starts within a remote segment
-	recordBackup(t, b, node)
+	if r.writesClusterBackups() {
+		recordBackup(t, b, node)
+	}
 	check(t, node.Stop())
-	pack(t, archive, node.Dir, "data", "remote")
+	pack(t, r.file("tiered.tar.gz"), node.Dir, "data", "remote")
 }
 
 // continueTiered reads all records, then writes on and deletes the objects of a topic.
