@@ -14,9 +14,6 @@ func (t *trial) restore() error {
 	if err == nil {
 		err = old.tier(l)
 	}
-	if err == nil {
-		err = t.runTool(old, "backup")
-	}
 	objects, listErr := t.store.list("old/orders-", ".log")
 	if err := errors.Join(err, listErr, old.discard()); err != nil {
 		return err

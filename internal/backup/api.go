@@ -19,11 +19,8 @@ const (
 	DefaultCheckInterval = 5 * time.Minute
 )
 
-// Errors that a later round cannot overcome. inspect.ErrWrongStore is a third.
-var (
-	ErrOtherCluster = errors.New("the prefix holds the backups of another cluster")
-	ErrWiderScope   = errors.New("the prefix holds a journal of barnabas backup, which copies more topics")
-)
+// ErrOtherCluster is the error that a later round cannot overcome.
+var ErrOtherCluster = errors.New("the prefix holds the backups of another cluster")
 
 // Options are the inputs of the backup of one cluster.
 type Options struct {
@@ -44,13 +41,10 @@ type Options struct {
 	// Log gets events: standing by, truncations, losses, damage, and failures of the upkeep. The results and
 	// errors of rounds go to the caller instead. It may be nil.
 	Log *slog.Logger
-	// Progress gets the step that a round is in. It may be nil.
-	Progress func(format string, args ...any)
 }
 
 // Scope chooses the topics whose records are copied: those that match Include and not Exclude. The
-// expressions are used as they are, so the caller anchors them. A nil Include is the scope of
-// "cluster backup", which copies compacted topics and names the remote segments of tiered ones.
+// expressions are used as they are, so the caller anchors them. Exclude may be nil.
 type Scope struct{ Include, Exclude *regexp.Regexp }
 
 // Result is the outcome of a round. The caller must not change it.
@@ -59,21 +53,10 @@ type Result struct {
 	// round wrote it.
 	Point   state.Point
 	Written bool
-	// Unprotected has the topics with records that the point does not protect. Where the user chooses
-	// the topics, it omits the others, and Connect's topics that are withheld.
+	// Unprotected has the copied topics with records that the point does not protect.
 	Unprotected map[state.ID]Exposure
-	// Newest has the largest timestamp of the protected records of each topic, as far as it is known.
-	// It is only set in the scope of "cluster backup".
-	Newest map[state.ID]time.Time
 	// Warnings do not make the point incomplete. Each round repeats those that still apply.
 	Warnings []string
-	// Misplaced describes the partitions whose metadata the brokers do not read. A restore does not need it.
-	Misplaced []string
-	// Dropped describes the topics whose records the last point protected, and this one does not. They
-	// are among the point's notes too.
-	Dropped []string
-	// Lost counts the offsets that retention deleted before they were copied, since the last Result.
-	Lost int64
 }
 
 // Exposure is the records that a restore point does not protect.
@@ -110,7 +93,7 @@ type Status struct {
 	LostInRetention int64
 	LastLoss        time.Time
 	// These count since New: successful and failed rounds, written points, bytes of copied batches,
-	// the sum of Result.Lost, and truncated or replaced logs.
+	// offsets that retention deleted before they were copied, and truncated or replaced logs.
 	Rounds, Failures, Points, CopiedBytes, Lost, Truncations int64
 	// Damage is the result of the last check, and Repaired counts the offsets that were copied again since New.
 	Damage   Damage

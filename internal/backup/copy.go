@@ -30,7 +30,6 @@ func (r *round) fetch(ctx context.Context) error {
 			ranges = append(ranges, source.Range{Partition: p.id, LeaderEpoch: p.epoch, From: p.Progress.Copied, Until: p.end, Compacted: p.topic.isCompacted()})
 		}
 	}
-	r.Progress("copying the new records of %d partitions", len(ranges))
 	failures, err := r.logs.Fetch(ctx, ranges, stepTimeout, func(i int, piece source.Piece) (bool, error) { return r.handlePiece(ctx, partitions[i], piece) })
 	if err != nil {
 		return err

@@ -26,8 +26,7 @@
 //   - Recopy: a new copy of a compacted partition, which is read between rounds and replaces the older ones.
 //   - History: the batches that a log has at its offsets. A truncation, as after an unclean election, begins another.
 //   - Sparse: a range of offsets is sparse if some of them have no record, as after compaction.
-//   - Scope: the topics whose records are copied. With "barnabas backup" the user chooses them. "cluster backup"
-//     copies the compacted topics, and only names the remote segments of the tiered ones.
+//   - Scope: the topics whose records are copied. The user chooses them.
 //   - Protected: a record is protected if the point can restore it. Lost offsets are those that retention deleted
 //     before they were copied.
 //   - Followed: __consumer_offsets is followed, which means that its batches are fetched and decoded into positions,
@@ -47,7 +46,7 @@
 //
 // Invariants:
 //
-//  1. Nothing is written beside another cluster's backups, or to a store that "cluster backup" finds wrong.
+//  1. Nothing is written beside another cluster's backups.
 //  2. A point says what it lacks.
 //  3. Log starts are older than positions, positions older than records, and records older than schemas.
 //  4. Log starts, positions and the choice of transactions advance only in an attempt that is a cut. A log start also
@@ -91,8 +90,7 @@
 //	repair.go     fetches the offsets of damaged objects again
 //	positions.go  turns commits into positions
 //	publish.go    makes the restore point and the result
-//	uncopied.go   counts and dates the records that are not copied
-//	tiered.go     the remote segments of "cluster backup"
+//	uncopied.go   reads the offsets of the topics whose records are withheld
 //	admin.go      what only requests can give: configurations, and in access.go, groups.go and
 //	              share.go ACLs, quotas, users and the state of groups
 package backup

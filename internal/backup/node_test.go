@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"errors"
 	"regexp"
 	"slices"
 	"testing"
@@ -17,7 +16,6 @@ import (
 	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
-	"barnabas/internal/remotelog"
 	"barnabas/internal/remotelog/bucket"
 	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
@@ -43,8 +41,8 @@ func connect(t *testing.T, node *kafkatest.Node) *inspect.Cluster {
 	return inspect.NewCluster(admin, conn, properties)
 }
 
-func openRunner(t *testing.T, cluster *inspect.Cluster, dir string, scope Scope) *Runner {
-	r := New(Options{Cluster: cluster, Bucket: bucket.New(objectstore.Files(dir), bucket.Layout{}), Scope: scope})
+func openRunner(t *testing.T, cluster *inspect.Cluster, dir string) *Runner {
+	r := New(Options{Cluster: cluster, Bucket: bucket.New(objectstore.Files(dir), bucket.Layout{}), Scope: Scope{Include: regexp.MustCompile("")}})
 	t.Cleanup(r.Close)
 	return r
 }
@@ -83,7 +81,7 @@ func TestANodeWithoutTieredStorageIsBackedUp(t *testing.T) {
 	check(t, cluster.Admin.AlterConfigs(ctx, client.ConfigChanges{client.BrokerConfigs(""): {client.Set("message.max.bytes", "2000000"), client.Set("plugin.password", password)}}))
 	defaults := client.BrokerConfigs("")
 	testwait.Until(t, "the defaults", func() bool { return len(must(cluster.Admin.DescribeConfigs(ctx, defaults))[defaults]) >= 2 })
-	r := openRunner(t, cluster, t.TempDir(), Scope{Include: regexp.MustCompile("")})
+	r := openRunner(t, cluster, t.TempDir())
 	p := openProducer(t, cluster, client.Properties{"transactional.id": "app", "compression.type": "zstd"})
 	check(t, p.InitTransactions(ctx))
 	begin := func(key string, offset int64) {
@@ -119,60 +117,5 @@ func TestANodeWithoutTieredStorageIsBackedUp(t *testing.T) {
 	}
 	if must(r.Once(ctx)).Written {
 		t.Error("an idle node got a new point")
-	}
-}
-
-func TestClusterBackupNeedsOnlyItsDocumentedPermissions(t *testing.T) {
-	t.Parallel()
-	ctx := t.Context()
-	dir := t.TempDir()
-	cluster := connect(t, testnode.Start(t, kafkatest.Tiered(dir),
-		kafkatest.Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"), kafkatest.Config("allow.everyone.if.no.acl.found", "true"),
-		kafkatest.Topic("tiered", 1, "remote.storage.enable=true", "internal.segment.bytes=5000"), kafkatest.Topic("table", 1, "cleanup.policy=compact"), kafkatest.Topic("plain", 1)))
-	p := openProducer(t, cluster, nil)
-	for _, topic := range []string{"tiered", "tiered", "tiered", "table", "plain"} {
-		send(t, p, topic, "k", 2000)
-	}
-	check(t, cluster.Admin.AlterConsumerGroupOffsets(ctx, "g", client.Offsets{{Topic: "tiered"}: client.At(1)}))
-	tiered := must(cluster.Topic(ctx, "tiered"))
-	var catalog inspect.Catalog
-	var segments []remotelog.Segment
-	testwait.Until(t, "the upload", func() bool {
-		check(t, catalog.CatchUp(ctx, cluster))
-		segments = catalog.All(tiered.Partition(0))
-		return len(segments) == 1 && catalog.Finished(segments[0])
-	})
-	var acls []client.ACL
-	allow := func(kind, name string, operations ...string) {
-		for _, operation := range operations {
-			acls = append(acls, client.ACL{ResourceType: kind, ResourceName: name, PatternType: "LITERAL", Principal: "User:ANONYMOUS", Host: "*", Operation: operation, Permission: "ALLOW"})
-		}
-	}
-	allow("CLUSTER", "kafka-cluster", "DESCRIBE", "DESCRIBE_CONFIGS")
-	allow("TOPIC", "*", "DESCRIBE", "DESCRIBE_CONFIGS")
-	allow("GROUP", "*", "DESCRIBE", "DESCRIBE_CONFIGS")
-	allow("TOPIC", "table", "READ")
-	allow("TOPIC", kafka.RemoteLogMetadataTopic, "READ")
-	check(t, cluster.Admin.CreateACLs(ctx, acls...))
-	testwait.Until(t, "the ACLs", func() bool { return len(must(cluster.Admin.DescribeACLs(ctx, client.ACLFilter{}))) == len(acls) })
-
-	r := openRunner(t, cluster, dir, Scope{})
-	result := must(r.Once(ctx))
-	point := result.Point
-	id := state.PartitionID{Topic: state.ID(tiered.ID)}
-	if len(point.Lacks) > 0 || len(point.Access.ACLs) != len(acls) || !point.Cluster.MayRepeat || point.Positions[state.PositionKey{Group: "g", Topic: id.Topic}].Offset != 1 {
-		t.Errorf("the point is %+v and %+v", point.Header, point.State)
-	}
-	if !slices.Equal(point.Segments[id], []state.ID{state.ID(segments[0].ID)}) || !slices.Equal(keysOf(t, r, point, "table"), []string{"k"}) {
-		t.Errorf("the point names the segments %v", point.Segments)
-	}
-	unprotected := r.Status().Unprotected
-	for _, name := range []string{"tiered", "plain"} {
-		if e := unprotected[name]; e.Offsets != 1 || e.Oldest.IsZero() || len(unprotected) != 2 {
-			t.Errorf("unprotected: %v", unprotected)
-		}
-	}
-	if _, err := openRunner(t, cluster, t.TempDir(), Scope{}).Once(ctx); !errors.Is(err, inspect.ErrWrongStore) {
-		t.Errorf("another store: %v", err)
 	}
 }

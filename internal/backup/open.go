@@ -18,7 +18,6 @@ const probePrefix = generation.Dir + "probe-"
 
 // open begins a session at the journal's newest point. It checks invariant 1 before it writes.
 func (r *Runner) open(ctx context.Context) error {
-	r.Progress("opening the journal")
 	if err := inspect.Reach(ctx, r.Bucket); err != nil {
 		return err
 	}
@@ -46,8 +45,7 @@ func (r *Runner) open(ctx context.Context) error {
 	return nil
 }
 
-// checkJournal checks that the journal is this cluster's, that its scope is not wider than the Runner's, and that the
-// store accepts writes.
+// checkJournal checks that the journal is this cluster's, and that the store accepts writes.
 func (r *Runner) checkJournal(ctx context.Context, s *session, listing source.Listing, store *objectstore.Probed) error {
 	if last, ok := s.writer.Last(); ok {
 		known := identity{name: fmt.Sprint("restore point ", last.Number), cluster: last.Cluster.ID, topics: slices.Clone(last.Cluster.InternalTopics)}
@@ -61,9 +59,6 @@ func (r *Runner) checkJournal(ctx context.Context, s *session, listing source.Li
 		}
 		if err := known.check(listing); err != nil {
 			return err
-		}
-		if last.Cluster.Chosen && r.Scope.Include == nil {
-			return fmt.Errorf("%w. Run that command, or give it another prefix", ErrWiderScope)
 		}
 		r.update(func(status *Status) { status.advance(last.Header, last.Began) })
 	}

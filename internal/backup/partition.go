@@ -29,10 +29,6 @@ type partition struct {
 	// checkedEpoch is the epoch of the leader whose log is known to continue the copy. It is kafka.NoLeaderEpoch if
 	// the next attempt must check the history.
 	checkedEpoch kafka.LeaderEpoch
-	// segments are the remote segments of a tiered partition. datedOffset is the first unprotected offset at the time
-	// when Oldest was looked up, so that the lookup is not repeated for the same offset.
-	segments    []state.ID
-	datedOffset kafka.Offset
 	attemptState
 }
 
@@ -80,8 +76,6 @@ func (p *partition) save(began time.Time) state.Partition {
 // the attempt's cut.
 func (p *partition) reset() {
 	p.attemptState = attemptState{epoch: kafka.NoLeaderEpoch}
-	p.segments = nil
-	p.datedOffset = kafka.NoOffset
 	p.requireHistoryCheck()
 	p.restart()
 }

@@ -3,7 +3,6 @@ package backup
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -23,8 +22,7 @@ func (r *round) publish(ctx context.Context) (Result, error) {
 	}
 	r.publishPositions()
 	r.collectDiagnostics()
-	dropped := r.noteDropped()
-	r.Progress("writing the restore point")
+	r.noteDropped()
 	header := state.Header{Began: r.began, Ended: r.now(), Lacks: r.lacks, Notes: r.notes}
 	header.IdleUntil = r.idleUntil()
 	next := r.nextState()
@@ -36,9 +34,7 @@ func (r *round) publish(ctx context.Context) (Result, error) {
 	r.notes = nil
 	r.lastBegan = r.began
 	r.last = state.Point{Header: header, State: next}
-	result := Result{Point: r.last, Written: written, Warnings: r.warnings, Dropped: dropped, Lost: r.counts.lost}
-	r.addUnprotected(&result)
-	return result, nil
+	return Result{Point: r.last, Written: written, Unprotected: r.exposures(), Warnings: r.warnings}, nil
 }
 
 // advanceToCut chooses the transactions of the cut, and moves the start and end of each partition that was read.
@@ -167,7 +163,7 @@ func (r *round) diagnoseTopic(t *topic) {
 	switch secrets := secretsOf(t.Role); {
 	case secrets != "" && t.Kind == state.Copied:
 		r.warn("The backup has the records of %s: %s, with any passwords in them.", t.Name, secrets)
-	case t.Kind == state.Unprotected && r.Scope.Include != nil:
+	case t.Kind == state.Unprotected:
 		r.warn("The records of %s are not protected: %s.", t.Name, t.Reason)
 	}
 	if t.metadataErr != nil {
@@ -186,17 +182,14 @@ func (r *round) diagnoseTopic(t *topic) {
 	}
 }
 
-// noteDropped describes the topics that have lost their protection since the last point.
-func (r *round) noteDropped() (dropped []string) {
+// noteDropped notes the topics that have lost their protection since the last point.
+func (r *round) noteDropped() {
 	hadRecords := func(p *partition) bool { return r.last.Partitions[p.id].End > r.last.Partitions[p.id].Start }
 	for _, t := range r.topics {
 		if t.Kind == state.Unprotected && slices.ContainsFunc(t.partitions, hadRecords) {
-			text := fmt.Sprintf("The records of %s are no longer protected: %s. Restore point %d has them.", t.Name, t.Reason, r.last.Number)
-			r.note("%s", text)
-			dropped = append(dropped, text)
+			r.note("The records of %s are no longer protected: %s. Restore point %d has them.", t.Name, t.Reason, r.last.Number)
 		}
 	}
-	return dropped
 }
 
 // protectedEnd is the offset below which the point has all records that were acknowledged before the round. If the
@@ -246,9 +239,6 @@ func (r *round) nextState() *state.State {
 		next.Topics[t.id] = t.Topic
 		for _, p := range t.partitions {
 			next.Partitions[p.id] = p.save(r.began)
-			if len(p.segments) > 0 {
-				next.Segments[p.id] = p.segments
-			}
 		}
 	}
 	for number, p := range r.savedOffsetsTopic.partitions {
@@ -258,28 +248,21 @@ func (r *round) nextState() *state.State {
 	return next
 }
 
-// addUnprotected adds to a result how many offsets of each topic are unprotected, and the time of the oldest of them
-// in any partition.
-func (r *round) addUnprotected(result *Result) {
-	result.Unprotected = map[state.ID]Exposure{}
-	if r.Scope.Include == nil {
-		result.Newest = map[state.ID]time.Time{}
-	}
+// exposures returns how many offsets of each copied topic are unprotected, and the time of the oldest of them in any
+// partition.
+func (r *round) exposures() map[state.ID]Exposure {
+	exposures := map[state.ID]Exposure{}
 	for _, t := range r.topics {
 		var exposure Exposure
-		var newest kafka.TimestampMs
 		for _, p := range t.partitions {
 			exposure.Offsets += int64(max(0, p.Wanted-r.protectedEnd(p)))
 			exposure.Oldest = earlier(exposure.Oldest, p.Oldest)
-			newest = max(newest, p.Progress.Newest)
 		}
-		if exposure != (Exposure{}) && (t.Kind != state.Unprotected || r.Scope.Include == nil) {
-			result.Unprotected[t.id] = exposure
-		}
-		if newest > 0 && result.Newest != nil {
-			result.Newest[t.id] = time.UnixMilli(newest).UTC()
+		if exposure != (Exposure{}) && t.Kind == state.Copied {
+			exposures[t.id] = exposure
 		}
 	}
+	return exposures
 }
 
 // report adds a successful round to the status.

@@ -48,7 +48,7 @@ type round struct {
 
 // round makes attempts until one is a cut, one is blocked, or maxRetries is used up. It publishes the last attempt in
 // each of these cases, so that one unavailable partition does not leave the others unprotected.
-func (s *session) round(ctx context.Context, tiers *tiering) (Result, error) {
+func (s *session) round(ctx context.Context) (Result, error) {
 	var r *round
 	for range 1 + maxRetries {
 		r = &round{session: s, began: s.now(), removedTopics: map[string]bool{}}
@@ -61,13 +61,11 @@ func (s *session) round(ctx context.Context, tiers *tiering) (Result, error) {
 			break
 		}
 	}
-	misplaced, err := r.readUncopied(ctx, tiers)
+	err := r.readUncopied(ctx)
 	if err := cmp.Or(ctx.Err(), err); err != nil {
 		return Result{}, err
 	}
-	result, err := r.publish(ctx)
-	result.Misplaced = misplaced
-	return result, err
+	return r.publish(ctx)
 }
 
 // run takes the steps of one attempt, in the order of invariant 3.
@@ -81,7 +79,6 @@ func (s *session) round(ctx context.Context, tiers *tiering) (Result, error) {
 // A step returns an error only if the whole round fails. The failure of one partition is recorded in its err, and the
 // later steps skip that partition.
 func (r *round) run(ctx context.Context) error {
-	r.Progress("reading the state of the cluster")
 	steps := []func(context.Context) error{
 		r.prepare,
 		r.readStarts, r.readRequestedPositions,
@@ -132,7 +129,7 @@ func (r *round) readSettings(ctx context.Context) {
 	r.settings = r.admin.settings(ctx, r.settings, r.listing.Topics)
 	r.hasNewTopics = false
 	r.settingsDue = r.now()
-	if r.Scope.Include != nil && !transient && !r.settings.transient {
+	if !transient && !r.settings.transient {
 		r.settingsDue = r.settingsDue.Add(min(settingsIntervalFactor*r.settingsDue.Sub(began), maxSettingsAge))
 	}
 }

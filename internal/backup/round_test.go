@@ -114,8 +114,9 @@ func TestRetentionThatComesFirstIsCounted(t *testing.T) {
 	purged := s.create("purged", 1).logs[0]
 	s.fill(limited, 5)
 	limited.deleteBefore(3)
-	if result := s.once(""); result.Lost != 0 {
-		t.Errorf("%d records that are older than the backup count as lost", result.Lost)
+	s.once("")
+	if lost := s.runner.Status().Lost; lost != 0 {
+		t.Errorf("%d records that are older than the backup count as lost", lost)
 	}
 	s.restart()
 	for _, l := range []*modelLog{limited, purged} {
@@ -123,8 +124,8 @@ func TestRetentionThatComesFirstIsCounted(t *testing.T) {
 		l.deleteBefore(l.end - 3)
 	}
 	result := s.once("")
-	if result.Lost != 7 || s.runner.Status().Lost != 7 || len(result.Point.Notes) != 1 || !hasText(result.Warnings, "5 to 11 of partition limited-0") {
-		t.Errorf("lost: %d, notes: %q, warnings: %q", result.Lost, result.Point.Notes, result.Warnings)
+	if s.runner.Status().Lost != 7 || len(result.Point.Notes) != 1 || !hasText(result.Point.Notes, "5 to 11 of partition limited-0") {
+		t.Errorf("lost: %d, notes: %q", s.runner.Status().Lost, result.Point.Notes)
 	}
 	s.wantRecords(result, 6)
 }
@@ -339,15 +340,10 @@ func TestANewTopicComesWithItsACLs(t *testing.T) {
 	}
 }
 
-func TestAJournalBelongsToOneClusterAndScope(t *testing.T) {
+func TestAJournalBelongsToOneCluster(t *testing.T) {
 	s := startSite(t)
 	s.create("t", 1)
 	s.once("")
-	narrow := s.newRunner()
-	narrow.Scope = Scope{}
-	if _, err := narrow.Once(t.Context()); !errors.Is(err, ErrWiderScope) {
-		t.Errorf("the narrower scope: %v", err)
-	}
 	for _, topic := range slices.Clone(s.lives) {
 		s.remove(topic)
 		s.create(topic.name, 1)
@@ -517,8 +513,10 @@ func TestATopicThatLosesItsProtectionIsReportedOnce(t *testing.T) {
 	s.fill(l, 3)
 	s.once("")
 	s.write(l, nil, &fact{key: []byte("connector-db"), value: []byte(`{"properties":{}}`)})
-	if dropped := s.once("").Dropped; !hasText(dropped, "Restore point 1 has them") || len(s.once("").Dropped) > 0 {
-		t.Errorf("dropped: %q", dropped)
+	first := s.once("").Point
+	s.fill(l, 1)
+	if second := s.once("").Point; !hasText(first.Notes, "Restore point 1 has them") || second.Number == first.Number || len(second.Notes) > 0 {
+		t.Errorf("the points are %+v and %+v", first.Header, second.Header)
 	}
 }
 

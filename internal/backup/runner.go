@@ -5,11 +5,9 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"slices"
 	"sync"
 	"time"
 
-	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/journal"
 	"barnabas/internal/backup/source"
 	"barnabas/internal/backup/state"
@@ -28,8 +26,6 @@ const (
 // Runner backs up one cluster.
 type Runner struct {
 	environment
-	// tiering is nil if the user has chosen the topics.
-	tiering *tiering
 	// session is nil before the first round, and after a failure of the store.
 	session *session
 	// identityConfirmed is set once the journal is known to be this cluster's.
@@ -45,63 +41,45 @@ func New(o Options) *Runner {
 	o.Retention = cmp.Or(o.Retention, DefaultRetention)
 	o.CheckInterval = cmp.Or(o.CheckInterval, DefaultCheckInterval)
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	if o.Progress == nil {
-		o.Progress = func(string, ...any) {}
-	}
-	r := &Runner{environment: environment{
+	return &Runner{environment: environment{
 		Options:   o,
 		logs:      source.New(o.Cluster),
 		admin:     &admin{Cluster: o.Cluster, scope: o.Scope},
 		location:  journal.Location{Store: o.Bucket.Store(), Prefix: o.Bucket.Prefix()},
+		format:    journal.WriterOptions{MaxPause: state.MaxPause},
 		now:       func() time.Time { return time.Now().UTC() },
 		sleep:     retry.Sleep,
 		minGrowth: minGrowth,
 	}}
-	if o.Scope.Include == nil {
-		r.tiering = &tiering{cluster: o.Cluster}
-	} else {
-		r.format.MaxPause = state.MaxPause
-	}
-	return r
 }
 
-// Once runs rounds until no backlog or recopy advances any more, and then the upkeep. It fails with
-// journal.ErrOtherWriter if another instance writes the journal. After an error it may be called again.
+// Once runs rounds until no backlog or recopy advances any more, and then the upkeep. Unlike Run it depends on no
+// timer, so tests can take points step by step. After an error it may be called again.
 func (r *Runner) Once(ctx context.Context) (Result, error) {
 	if r.session != nil {
 		r.session.invalidateCaches()
 	}
-	var sum Result
-	var notes []string
-	for more := true; more; {
+	written := false
+	for {
 		result, err := r.round(ctx)
 		if err != nil {
 			return Result{}, err
 		}
-		if result.Written {
-			notes = append(notes, result.Point.Notes...)
-		}
-		result.Written = result.Written || sum.Written
-		result.Lost += sum.Lost
-		result.Dropped = slices.Concat(sum.Dropped, result.Dropped)
-		sum = result
+		written = written || result.Written
 		advanced, err := r.recopy(ctx, stepTimeout)
 		if err != nil {
 			return Result{}, err
 		}
-		more = advanced || r.session.backlog
+		if !advanced && !r.session.backlog {
+			result.Written = written
+			return result, r.runUpkeep(ctx, r.session)
+		}
 	}
-	notes = slices.DeleteFunc(notes, func(note string) bool { return slices.Contains(sum.Dropped, note) })
-	sum.Warnings = slices.Concat(sum.Warnings, notes)
-	if err := r.runUpkeep(ctx, r.session); err != nil {
-		sum.Warnings = append(sum.Warnings, "Old objects were not merged or deleted: "+err.Error())
-	}
-	return sum, ctx.Err()
 }
 
 // Run runs a round at each interval, and passes its outcome to each. It stands by while another
 // instance writes the journal. It returns nil when ctx ends, after a last round if that is quick.
-// It returns an error only if the store or its prefix is the wrong one, and no round has succeeded.
+// It returns an error only if the prefix is another cluster's, and no round has succeeded.
 func (r *Runner) Run(ctx context.Context, each func(Result, error)) error {
 	var backoff retry.Backoff
 	for succeeded := false; ctx.Err() == nil; {
@@ -118,7 +96,7 @@ func (r *Runner) Run(ctx context.Context, each func(Result, error)) error {
 		case ctx.Err() != nil:
 		case errors.Is(err, journal.ErrOtherWriter):
 			r.standBy(ctx, err)
-		case !succeeded && isPermanent(err):
+		case !succeeded && errors.Is(err, ErrOtherCluster):
 			return err
 		default:
 			each(Result{}, err)
@@ -130,11 +108,6 @@ func (r *Runner) Run(ctx context.Context, each func(Result, error)) error {
 	}
 	r.finish(ctx, each)
 	return nil
-}
-
-// isPermanent reports whether an error shows that the store or its prefix is the wrong one for this backup.
-func isPermanent(err error) bool {
-	return errors.Is(err, ErrOtherCluster) || errors.Is(err, ErrWiderScope) || errors.Is(err, inspect.ErrWrongStore)
 }
 
 // pause waits for the next round, and gives half of the time to the copies of compacted logs,
@@ -152,7 +125,6 @@ func (r *Runner) pause(ctx context.Context, pause time.Duration) {
 			r.Log.Warn("cannot copy the offsets of a damaged object again", "error", err)
 		}
 	}
-	r.Progress("waiting for the next backup")
 	retry.Sleep(ctx, time.Until(end))
 }
 
@@ -202,18 +174,12 @@ func (r *Runner) round(ctx context.Context) (Result, error) {
 }
 
 func (r *Runner) openAndRun(ctx context.Context) (Result, error) {
-	if r.tiering != nil {
-		r.Progress("checking the store")
-		if err := r.tiering.check(ctx, r.Bucket); err != nil {
-			return Result{}, err
-		}
-	}
 	if r.session == nil {
 		if err := r.open(ctx); err != nil {
 			return Result{}, err
 		}
 	}
-	return r.session.round(ctx, r.tiering)
+	return r.session.round(ctx)
 }
 
 func (r *Runner) recopy(ctx context.Context, limit time.Duration) (advanced bool, err error) {

@@ -112,10 +112,8 @@ func (s *session) resume() {
 	s.last = last
 	s.lastBegan = last.Began
 	s.cluster = last.Cluster
-	s.cluster.Chosen = s.Scope.Include != nil
-	if s.format.MaxPause > 0 {
-		s.cluster.IntervalMs = s.Interval.Milliseconds()
-	}
+	s.cluster.Chosen = true
+	s.cluster.IntervalMs = s.Interval.Milliseconds()
 	s.settings = settings{access: last.Access, groups: last.Groups, defaults: last.Cluster.Defaults, withheld: last.Cluster.Withheld}
 	s.positions = last.Positions
 	s.deleted = map[state.ID]state.Deleted{}

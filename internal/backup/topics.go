@@ -32,23 +32,19 @@ type topic struct {
 	// is set if its configuration could not be read again, and so may be old.
 	metadataErr, configErr error
 	describedAt            time.Time
-	// tiered is remote.storage.enable, uploadsDisabled is remote.log.copy.disable, and deleteRetention is
-	// delete.retention.ms.
-	tiered, uploadsDisabled bool
-	deleteRetention         time.Duration
+	// deleteRetention is delete.retention.ms.
+	deleteRetention time.Duration
 	// hasVersion1 is set once the session has seen a transaction of version 1 in it.
 	hasVersion1 bool
 }
 
 func resumeTopic(id state.ID, saved state.Topic, last state.Point) *topic {
-	t := &topic{id: id, Topic: saved, tiered: saved.Kind == state.Tiered, deleteRetention: defaultDeleteRetention}
-	t.uploadsDisabled = t.tiered && saved.Reason != ""
+	t := &topic{id: id, Topic: saved, deleteRetention: defaultDeleteRetention}
 	t.grow(saved.Partitions)
 	for _, p := range t.partitions {
 		if saved, ok := last.Partitions[p.id]; ok {
 			p.resume(saved, last.Began)
 		}
-		p.segments = last.Segments[p.id]
 	}
 	return t
 }
@@ -101,8 +97,6 @@ func (t *topic) configure(config inspect.Config) {
 		}
 		t.Inherited[key] = value
 	}
-	t.tiered = config.Tiered()
-	t.uploadsDisabled = inspect.IsTrue(config.Effective["remote.log.copy.disable"])
 	t.setDeleteRetention(config)
 }
 
@@ -124,22 +118,14 @@ func (t *topic) setDeleteRetention(config inspect.Config) {
 	}
 }
 
-// classify decides where a topic's records are protected.
+// classify decides whether a topic's records are copied. A topic that changes its kind begins without a copy. So does
+// one that the journal's last point has as state.Tiered.
 func (s *session) classify(t *topic) {
-	kind := state.Unprotected
+	kind := state.Copied
 	t.Reason = ""
-	switch {
-	case s.Scope.Include == nil && t.tiered:
-		kind = state.Tiered
-		if t.uploadsDisabled {
-			t.Reason = "remote.log.copy.disable=true stops its uploads"
-		}
-	case s.Scope.Include == nil && !t.isCompacted():
-		t.Reason = "it is neither tiered nor compacted"
-	case secretsOf(t.Role) != "" && !s.ConnectConfigs:
-		t.Reason = fmt.Sprintf("it holds %s, which can contain passwords; %s includes them", secretsOf(t.Role), s.Scope.secretsOption())
-	default:
-		kind = state.Copied
+	if secrets := secretsOf(t.Role); secrets != "" && !s.ConnectConfigs {
+		kind = state.Unprotected
+		t.Reason = fmt.Sprintf("it holds %s, which can contain passwords; include.connect.configs=true includes them", secrets)
 	}
 	if kind != t.Kind {
 		t.Kind = kind
@@ -150,16 +136,9 @@ func (s *session) classify(t *topic) {
 	}
 }
 
-func (s Scope) secretsOption() string {
-	if s.Include == nil {
-		return "--include-connect-configs"
-	}
-	return "include.connect.configs=true"
-}
-
 // includes reports whether a topic that is not internal belongs to the restore points.
 func (s Scope) includes(name string) bool {
-	return s.Include == nil || (s.Include.MatchString(name) && (s.Exclude == nil || !s.Exclude.MatchString(name)))
+	return s.Include.MatchString(name) && (s.Exclude == nil || !s.Exclude.MatchString(name))
 }
 
 func isInternal(name string) bool {

@@ -33,10 +33,7 @@ func restoreFromBucket(d *drill) {
 	old := d.cluster(kit.ClusterOptions{Combined: 1, Properties: append(kit.TieredDirectory(bucket, 1), "rsm.config.key.prefix=prod/")}).Node(1)
 	d.create(old, "orders", "1", "--config remote.storage.enable=true --config segment.ms=1")
 	d.produce(old, "orders", "first", "second")
-	d.sh(old, "barnabas consumer-groups --bootstrap-server localhost:9092 --group readers --topic orders --reset-offsets --to-offset 1 --execute")
 	d.awaitOutput(old, "barnabas get-offsets --bootstrap-server localhost:9092 --topic orders --time -5", "orders:0:1\n")
-
-	d.sh(old, "barnabas cluster backup --bootstrap-server localhost:9092 --storage-config server.properties")
 	d.loseDisk(old)
 
 	d.read("restore-tiered.md#restore-a-cluster")
@@ -48,6 +45,5 @@ func restoreFromBucket(d *drill) {
 	d.find(d.run(n, "cluster restore", "new:9092", n.Address()), "Nothing was changed")
 	d.sh(n, d.take("cluster restore")+" --execute", "new:9092", n.Address())
 	d.run(n, "verify-remote", "new:9092", n.Address())
-	d.find(d.sh(n, "barnabas consumer-groups --bootstrap-server localhost:9092 --describe --all-groups"), `readers\s+orders\s+0\s+1\s`)
 	d.expectRecords(n, "orders", "first", "second")
 }

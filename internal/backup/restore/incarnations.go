@@ -72,13 +72,7 @@ func (p *Plan) chooseIncarnation(ctx context.Context, base point, name string, i
 		return incarnations[0], err
 	}
 	if len(candidates) > 1 {
-		// For a backup of "cluster backup" this is only a warning, because 0.3 restored the newest topic without
-		// asking.
-		report := p.warn
-		if base.isOfContinuousBackup() {
-			report = p.problem
-		}
-		report("Topic %s was deleted and created again, so the backup has %d topics of that name. This plan shows the newest. Choose with one of these: %s.",
+		p.problem("Topic %s was deleted and created again, so the backup has %d topics of that name. This plan shows the newest. Choose with one of these: %s.",
 			name, len(candidates), describeIncarnations(candidates))
 	}
 	return candidates[0], nil

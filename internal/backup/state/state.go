@@ -111,7 +111,8 @@ type Cluster struct {
 	MayRepeat bool `json:"mayRepeat,omitempty"`
 	// Undecided is that of the last cut. It is nil in the points of 0.4, which did not check it.
 	Undecided *Undecided `json:"undecided,omitempty"`
-	// Chosen is set if the user has chosen the topics, as with "barnabas backup". It is not set by "cluster backup".
+	// Chosen is set by "barnabas backup", whose user chooses the topics. The points of "cluster backup", a command of
+	// 0.3 to 0.5, lack it. They have the records of compacted topics, and only name the remote segments of tiered ones.
 	Chosen bool `json:"chosen,omitempty"`
 	// IntervalMs is the time between rounds. It is set only by a backup that keeps to MaxPause.
 	IntervalMs int64 `json:"intervalMs,omitempty"`
@@ -127,7 +128,7 @@ type Kind string
 // The kinds of topics.
 const (
 	Copied      Kind = "copied"      // in the backup
-	Tiered      Kind = "tiered"      // in remote segments
+	Tiered      Kind = "tiered"      // in remote segments; only in points without Cluster.Chosen
 	Unprotected Kind = "unprotected" // only on the brokers
 	// Followed is __consumer_offsets, whose records become Positions. It is not restored as a topic.
 	Followed Kind = "followed"

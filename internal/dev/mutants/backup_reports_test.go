@@ -4,13 +4,6 @@ const backupServiceDir = "internal/services/backupservice"
 
 var backupReportFaults = []fault{
 	{
-		name:    "incomplete_backup_exits_with_0",
-		file:    backupTools + "/backup.go",
-		is:      "if len(p.Lacks) > 0 ||",
-		becomes: "if (len(p.Lacks) > 0 && !PLANTED) ||",
-		test:    "TestATopicThatLosesItsProtectionChangesTheExitCode",
-	},
-	{
 		name:    "damaged_generation_passes_verification",
 		file:    backupTools + "/verify_backup.go",
 		is:      "return x.Verify(",

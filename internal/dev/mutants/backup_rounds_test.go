@@ -294,8 +294,8 @@ var backupRoundFaults = []fault{
 		name:      "connect_passwords_stored",
 		invariant: backupDir + " 7",
 		file:      backupDir + "/topics.go",
-		is:        "!= \"\" && !s.ConnectConfigs:",
-		becomes:   "!= \"\" && !s.ConnectConfigs && !PLANTED:",
+		is:        "!= \"\" && !s.ConnectConfigs {",
+		becomes:   "!= \"\" && !s.ConnectConfigs && !PLANTED {",
 		test:      backupModel,
 	},
 	{
@@ -318,7 +318,7 @@ var backupRoundFaults = []fault{
 		file:      backupDir + "/open.go",
 		is:        "if len(known) == 0 {",
 		becomes:   "if len(known) == 0 || PLANTED {",
-		test:      "TestAJournalBelongsToOneClusterAndScope",
+		test:      "TestAJournalBelongsToOneCluster",
 	},
 	{
 		name:      "hidden_topics_not_reported",

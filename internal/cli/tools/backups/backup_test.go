@@ -2,14 +2,14 @@ package backups
 
 import (
 	"bytes"
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -18,13 +18,9 @@ import (
 	"barnabas/internal/backup/journal"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/testwait"
-	"barnabas/internal/cli/tool"
-	"barnabas/internal/cli/tooltest"
 	"barnabas/internal/objectstore"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/remotelog/bucket"
-	"barnabas/internal/testnode"
-	"barnabas/kafkatest"
 )
 
 func (s *site) bucket() *bucket.Bucket { return bucket.New(objectstore.Files(s.dir), bucket.Layout{}) }
@@ -37,14 +33,25 @@ func (s *site) points() (numbers []int64) {
 	return numbers
 }
 
-// backUp runs a backup that must end with the exit code 0, and returns its report.
-func (s *site) backUp() (report backupReport) {
-	s.t.Helper()
-	stdout, stderr, exit := tooltest.Call(Run, "backup", "-o", "json", "--bootstrap-server", s.node.Addr(), "--storage-config", s.config)
-	if exit != 0 || json.Unmarshal([]byte(stdout), &report) != nil {
-		s.t.Fatalf("exit code %d\n%s%s", exit, stdout, stderr)
+func (s *site) journal() journal.Location { return journal.Location{Store: objectstore.Files(s.dir)} }
+
+// backUp takes a restore point of all topics. The site's store is the default of o.Bucket.
+func (s *site) backUp(ctx context.Context, o backup.Options) (backup.Result, error) {
+	o.Cluster = s.Cluster
+	o.Bucket = cmp.Or(o.Bucket, s.bucket())
+	o.Scope.Include = regexp.MustCompile("")
+	runner := backup.New(o)
+	defer runner.Close()
+	return runner.Once(ctx)
+}
+
+func wantTexts(t *testing.T, lines []string, texts ...string) {
+	t.Helper()
+	for _, text := range texts {
+		if !strings.Contains(strings.Join(lines, "\n"), text) {
+			t.Errorf("%q is not in %q", text, lines)
+		}
 	}
-	return report
 }
 
 func TestGoodGenerationsAreNotRotatedAway(t *testing.T) {
@@ -53,9 +60,9 @@ func TestGoodGenerationsAreNotRotatedAway(t *testing.T) {
 	s.create("secret", 1)
 	s.create("public", 1)
 	s.commit("private", "public", 0)
-	s.run("backup", 0)
+	s.copyAll()
 	s.send(s.producer(nil), "public", "a")
-	complete := s.backUp().Generation
+	complete := s.copyAll().Number
 	// With any ACL on a resource, only those whom it allows have access.
 	group := topicACL("ALLOW", "bob", "LITERAL", "private")
 	group.ResourceType = "GROUP"
@@ -64,7 +71,7 @@ func TestGoodGenerationsAreNotRotatedAway(t *testing.T) {
 	p := s.producer(nil)
 	for range 12 {
 		s.send(p, "public", "a")
-		s.run("backup --retention 1ms", 2, "INCOMPLETE", "any topic with a name such as sec-", "group private")
+		wantTexts(t, must(s.backUp(t.Context(), backup.Options{Retention: time.Millisecond})).Point.Lacks, "any topic with a name such as sec-", "group private")
 	}
 	want := s.points()
 	if len(want) != 13 || want[0] != complete {
@@ -75,7 +82,9 @@ func TestGoodGenerationsAreNotRotatedAway(t *testing.T) {
 
 	// A new cluster has the old prefix, and may have been formatted with the old cluster id.
 	successor := startSiteIn(t, s.dir)
-	successor.run("backup", 1, "the backups of another cluster")
+	if _, err := successor.backUp(t.Context(), backup.Options{}); !errors.Is(err, backup.ErrOtherCluster) {
+		t.Errorf("a backup of the new cluster: %v", err)
+	}
 	if got := s.points(); !slices.Equal(got, want) {
 		t.Errorf("after a backup of the new cluster, the generations are %v", got)
 	}
@@ -86,52 +95,11 @@ func TestGoodGenerationsAreNotRotatedAway(t *testing.T) {
 	twin.Cluster.ID = must(successor.Brokers(t.Context())).ClusterID
 	header, _, err := writer.Commit(t.Context(), newest.Header, twin)
 	check(t, err)
-	successor.run("backup", 1, "the backups of another cluster", "no topic of")
+	if _, err := successor.backUp(t.Context(), backup.Options{}); !errors.Is(err, backup.ErrOtherCluster) || !strings.Contains(err.Error(), "no topic of") {
+		t.Errorf("a backup of a cluster with the old id: %v", err)
+	}
 	if got := s.points(); !slices.Equal(got, append(want, header.Number)) {
 		t.Errorf("after a backup of a cluster with the old id, the generations are %v", got)
-	}
-}
-
-func TestABackupWithoutChangesNamesThePointThatHolds(t *testing.T) {
-	t.Parallel()
-	s := startSite(t)
-	s.create("table", 1, "cleanup.policy=compact")
-	s.send(s.producer(nil), "table", "a")
-	first := s.backUp()
-	s.run("backup", 0, "Nothing has changed since generation 1", "table")
-	second := s.backUp()
-	if !first.Written || second.Written || second.Generation != first.Generation || !second.Time.After(first.Time) || !slices.Equal(first.Topics, second.Topics) {
-		t.Errorf("the reports are\n%+v\n%+v", first, second)
-	}
-}
-
-func TestRecordsThatAreNotUploadedAreCountedWithTheirAge(t *testing.T) {
-	t.Parallel()
-	s := startSite(t)
-	s.create("orders", 1, "remote.storage.enable=true")
-	s.create("clicks", 1)
-	p := s.producer(nil)
-	s.send(p, "orders", "a", "b", "c")
-	s.send(p, "clicks", "a")
-	s.run("backup", 0, "a restore would lack 4 offsets", "run barnabas backup", "s old")
-	topics := s.backUp().Topics
-	if clicks, orders := topics[0], topics[1]; clicks.Unprotected != 1 || clicks.Pending != 0 || orders.Unprotected != 3 || orders.Pending != 3 || orders.Oldest.IsZero() {
-		t.Errorf("the topics are %+v", topics)
-	}
-}
-
-func TestTheAgeOfUnprotectedRecordsIsThatOfTheWorstPartition(t *testing.T) {
-	t.Parallel()
-	s := startSite(t)
-	s.createTiered("orders", 2)
-	p := s.producer(nil)
-	old := time.Now().Add(-5 * 24 * time.Hour).Truncate(time.Second)
-	must(p.SendSync(t.Context(), client.ProducerRecord{Topic: "orders", Partition: new(int32(1)), Timestamp: old, Value: []byte("quiet")}))
-	s.send(p, "orders", "pad0", "pad1", "pad2")
-	s.awaitUpload("orders", 2)
-	s.run("backup", 0, "120h")
-	if orders := s.backUp().Topics[0]; !orders.Oldest.Equal(old) || orders.Unprotected != 2 || !orders.Newest.After(old) {
-		t.Errorf("the topic is %+v", orders)
 	}
 }
 
@@ -160,39 +128,16 @@ func TestAUsersTableIsNotTakenForConnects(t *testing.T) {
 // wantCopied runs a backup, and checks that it has a topic's only partition up to an offset.
 func (s *site) wantCopied(topic string, end kafka.Offset) {
 	s.t.Helper()
-	if report := s.backUp().Topics[0]; report.Name != topic || report.Kind != state.Copied || report.Unprotected != 0 {
-		s.t.Errorf("the topic is %+v", report)
+	s.copyAll()
+	newest := must(journal.Open(s.t.Context(), s.journal())).Newest()
+	id, saved, _ := newest.TopicNamed(topic)
+	if saved.Kind != state.Copied {
+		s.t.Errorf("the topic is %+v", saved)
 	}
-	newest := must(journal.Open(s.t.Context(), journal.Location{Store: objectstore.Files(s.dir)})).Newest()
-	id, _, _ := newest.TopicNamed(topic)
-	if got := newest.Partitions[state.PartitionID{Topic: id}]; got.Start != 0 || got.End != end {
+	if got := newest.Partitions[state.PartitionID{Topic: id}]; got.Start != 0 || got.End != end || got.Missing() > 0 {
 		s.t.Errorf("the backup has %+v", got)
 	}
 	runOffline(s.t, "verify-backup --read-data --from "+s.config, 0)
-}
-
-func TestATopicThatLosesItsProtectionChangesTheExitCode(t *testing.T) {
-	t.Parallel()
-	s := startSite(t, authorizer("allow.everyone.if.no.acl.found", "true")...)
-	s.create("table", 1, "cleanup.policy=compact")
-	s.create("former", 1, "cleanup.policy=compact")
-	p := s.producer(nil)
-	s.send(p, "table", "a")
-	s.send(p, "former", "a")
-	s.run("backup", 0)
-	check(t, s.Admin.AlterConfigs(t.Context(), client.ConfigChanges{client.TopicConfigs("former"): {client.Set("cleanup.policy", "delete")}}))
-	testwait.Until(t, "the configuration", func() bool { return s.configOf("former")["cleanup.policy"] == "delete" })
-	s.run("backup", 2, "Not protected: the records of former")
-	s.run("backup", 0, "Not protected: the records of former")
-
-	s.send(p, "table", "b")
-	acls := []client.ACL{topicACL("ALLOW", "ANONYMOUS", "LITERAL", "table"), topicACL("DENY", "ANONYMOUS", "LITERAL", "table")}
-	acls[0].Operation = "ALL"
-	s.createACLs(acls...)
-	testwait.Until(t, "the ACLs", func() bool { return len(must(s.Admin.DescribeACLs(t.Context(), client.ACLFilter{}))) == 2 })
-	for range 2 {
-		s.run("backup", 2, "INCOMPLETE", "table")
-	}
 }
 
 func TestConnectsPasswordsAreCopiedOnlyOnRequest(t *testing.T) {
@@ -205,12 +150,14 @@ func TestConnectsPasswordsAreCopiedOnlyOnRequest(t *testing.T) {
 	stored := func() bool {
 		return slices.ContainsFunc(must(filepath.Glob(s.dir+"/_backup/journal/*/*")), func(path string) bool { return bytes.Contains(must(os.ReadFile(path)), []byte("hunter2")) })
 	}
-	output := s.run("backup", 0, "Not protected: the records of any-name", "--include-connect-configs")
+	warnings := must(s.backUp(t.Context(), backup.Options{})).Warnings
+	wantTexts(t, warnings, "The records of any-name are not protected", "include.connect.configs=true")
 	if stored() {
 		t.Error("the password is stored without a request")
 	}
-	output += s.run("backup --include-connect-configs", 0, "with any passwords in them")
-	if !stored() || strings.Contains(output, "hunter2") {
+	warnings = append(warnings, must(s.backUp(t.Context(), backup.Options{ConnectConfigs: true})).Warnings...)
+	wantTexts(t, warnings, "with any passwords in them")
+	if output := strings.Join(warnings, "\n"); !stored() || strings.Contains(output, "hunter2") {
 		t.Errorf("stored: %v, output: %s", stored(), output)
 	}
 	startSite(t).run("restore --from "+s.config, 0, "has Connect's configurations")
@@ -230,9 +177,7 @@ func TestAnInterruptedBackupLeavesOnlyWholeGenerations(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		store := &interrupter{Archive: objectstore.Files(s.dir), cancel: cancel}
 		store.remaining.Store(step)
-		runner := backup.New(backup.Options{Cluster: s.Cluster, Bucket: bucket.New(store, bucket.Layout{}), Progress: func(string, ...any) { store.step() }})
-		_, err := runner.Once(ctx)
-		runner.Close()
+		_, err := s.backUp(ctx, backup.Options{Bucket: bucket.New(store, bucket.Layout{})})
 		done = ctx.Err() == nil
 		cancel()
 		if done {
@@ -251,64 +196,13 @@ func TestAnInterruptedBackupLeavesOnlyWholeGenerations(t *testing.T) {
 	}
 }
 
-// counter counts the writes that have a text.
-type counter struct {
-	text string
-	atomic.Int32
-}
-
-func (c *counter) Write(p []byte) (int, error) {
-	if bytes.Contains(p, []byte(c.text)) {
-		c.Add(1)
-	}
-	return len(p), nil
-}
-
-func TestRepeatedBackupsSurviveOutages(t *testing.T) {
-	t.Parallel()
-	dir := filepath.Join(t.TempDir(), "store")
-	check(t, os.Mkdir(dir, 0o700))
-	node := testnode.Start(t, kafkatest.Tiered(dir), kafkatest.Topic("t", 1))
-	properties := storeConfig(t, dir, "default.api.timeout.ms=1000", "request.timeout.ms=1000")
-	written := &counter{text: "Wrote generation"}
-	failed := &counter{text: "will be repeated"}
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	exit := make(chan int, 1)
-	go func() {
-		exit <- Run([]string{"backup", "--every", "20ms", "--bootstrap-server", node.Addr(), "--storage-config", properties, "--command-config", properties},
-			tool.IO{Context: ctx, Stdout: written, Stderr: failed})
-	}()
-	// Without a change, a backup writes nothing and does not need the store.
-	p := connect(t, node, dir)
-	next := func(c *counter) {
-		before := c.Load()
-		p.send(p.producer(nil), "t", "a")
-		testwait.Until(t, c.text, func() bool { return c.Load() > before })
-	}
-	next(written)
-	before := failed.Load()
-	check(t, node.Stop())
-	testwait.Until(t, failed.text, func() bool { return failed.Load() > before })
-	check(t, node.Restart())
-	next(written)
-	check(t, os.Rename(dir, dir+".away"))
-	next(failed)
-	check(t, errors.Join(os.RemoveAll(dir), os.Rename(dir+".away", dir)))
-	next(written)
-	cancel()
-	if code := testwait.Receive(t, "the end of the command", exit); code != 0 {
-		t.Errorf("exit code %d", code)
-	}
-}
-
 func TestDisabledUploadsAreNamed(t *testing.T) {
 	t.Parallel()
 	old := startSite(t)
 	old.fill("logs")
 	check(t, old.Admin.AlterConfigs(t.Context(), client.ConfigChanges{client.TopicConfigs("logs"): {client.Set("remote.log.copy.disable", "true")}}))
 	testwait.Until(t, "the configuration", func() bool { return old.configOf("logs")["remote.log.copy.disable"] == "true" })
-	old.run("backup", 0, "Not protected: the new records of logs: remote.log.copy.disable=true")
+	old.addTieredPoint()
 	startSite(t).run("restore --from "+old.config, 2, "logs is restored only up to its last upload", "remote.log.copy.disable=true")
 }
 

@@ -46,7 +46,7 @@ type command struct {
 }
 
 func commands() []command {
-	return []command{backupCommand(), restoreCommand(), promoteCommand(), pointsCommand(), verifyBackupCommand(), verifyCommand()}
+	return []command{restoreCommand(), promoteCommand(), pointsCommand(), verifyBackupCommand(), verifyCommand()}
 }
 
 // Commands returns the names of the subcommands of cluster that Run serves.
@@ -137,7 +137,7 @@ func Run(args []string, o tool.IO) int {
 		defer s.store.Close()
 	}
 	if c.reach != onlyBackup {
-		disconnect, err := s.connect(c, set)
+		disconnect, err := s.connect(set)
 		if err != nil {
 			return tool.Exit(o, err)
 		}
@@ -153,13 +153,8 @@ func Run(args []string, o tool.IO) int {
 	return exit
 }
 
-func (s *session) connect(c command, set *options.Set) (disconnect func(), err error) {
-	// With --every, a cluster that is down at the start is one more outage.
-	open := tool.OpenAdmin
-	if c.name == "backup" && set.Has("every") {
-		open = tool.NewAdmin
-	}
-	admin, err := open(s.IO, tool.TargetOf(set))
+func (s *session) connect(set *options.Set) (disconnect func(), err error) {
+	admin, err := tool.OpenAdmin(s.IO, tool.TargetOf(set))
 	if err != nil {
 		return nil, err
 	}
@@ -207,6 +202,14 @@ func formatBytes(n int64) string {
 // formatTime rounds up, so that the printed time of a restore point selects that point.
 func formatTime(t time.Time) string {
 	return t.Add(time.Millisecond - 1).UTC().Format("2006-01-02T15:04:05.000Z")
+}
+
+// describeAge gives the age of a timestamp at a time. A timestamp between that time and now is 0s old.
+func describeAge(timestamp, at time.Time) string {
+	if ahead := time.Until(timestamp).Round(time.Second); ahead > 0 {
+		return fmt.Sprintf("age unknown: timestamp %v in the future", ahead)
+	}
+	return max(0, at.Sub(timestamp)).Round(time.Second).String() + " old"
 }
 
 func printLines(s *session, prefix string, lines []string) {

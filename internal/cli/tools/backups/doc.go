@@ -1,11 +1,10 @@
-// Package backups is the subcommands of "cluster" that write, list, verify and restore backups: their
+// Package backups is the subcommands of "cluster" that list, verify and restore backups: their
 // options and their output. Package internal/backup and those below it do the work.
 //
 // Files:
 //
 //	backups.go        the commands, the cluster that they open, and what their output shares
 //	store.go          the store that a URL or a file names
-//	backup.go         cluster backup
 //	restore*.go       cluster restore
 //	promote.go        cluster promote
 //	points.go         cluster restore-points

@@ -83,7 +83,7 @@ func TestAFailedRequestIsReportedOrRepeated(t *testing.T) {
 			return run
 		},
 	}}
-	requestfault.RequireRows(t, rows, Commands(), "backup", "restore-points", "verify-backup", "verify-remote")
+	requestfault.RequireRows(t, rows, Commands(), "restore-points", "verify-backup", "verify-remote")
 	requestfault.Check(t, rows)
 }
 
@@ -120,7 +120,7 @@ func backUpTieredTopic(t *testing.T) string {
 	s := connect(t, testnode.Start(t, kafkatest.Tiered(dir)), dir)
 	s.fill("orders")
 	s.commit("billing", "orders", 1)
-	s.run("backup", 0)
+	s.addTieredPoint()
 	check(t, s.node.Stop())
 	return s.config
 }

@@ -93,8 +93,8 @@ func TestShareGroupsComeBack(t *testing.T) {
 	}
 	check(t, consumer.Commit(ctx))
 	old.wantStarts("workers", "jobs-0:2")
-	if out := old.run("backup", 0, "3 groups"); strings.Contains(out, "share group") {
-		t.Errorf("the backup warns:\n%s", out)
+	if lacks := old.addTieredPoint().Lacks; len(lacks) > 0 {
+		t.Errorf("the point lacks %q", lacks)
 	}
 	check(t, consumer.Close())
 
@@ -132,7 +132,7 @@ func TestShareOffsetsWaitForTheTarget(t *testing.T) {
 	for _, group := range []string{"busy", "own", "taken", "unset"} {
 		old.setStart(group, "jobs", 1)
 	}
-	old.run("backup", 0)
+	old.addTieredPoint()
 
 	s := startGroupSite(t)
 	command := "restore --execute --from " + old.config
@@ -173,13 +173,13 @@ func TestShareOffsetsNeedPermissions(t *testing.T) {
 	old.setStart("workers", "jobs", 0)
 	old.createACLs(groupACL("ALLOW", "DESCRIBE"), groupACL("ALLOW", "DESCRIBE_CONFIGS"))
 	testwait.Until(t, "the ACLs", func() bool { return len(must(old.Admin.DescribeACLs(t.Context(), client.ACLFilter{}))) == 2 })
-	old.run("backup", 0)
+	old.copyAll()
 	old.createACLs(groupACL("DENY", "DESCRIBE"))
 	testwait.Until(t, "the denial", func() bool {
 		_, err := groupadmin.DescribeShareOffsets(t.Context(), old.Conn, "workers")
 		return errors.Is(err, kerr.GroupAuthorizationFailed)
 	})
-	old.run("backup", 2, "INCOMPLETE: it lacks the start offsets of share group workers")
+	wantTexts(t, old.copyAll().Lacks, "the start offsets of share group workers")
 
 	s := startGroupSite(t, open...)
 	command := "restore --execute --generation 1 --from " + old.config
@@ -227,7 +227,7 @@ func TestAStreamsGroupStartsOnItsRestoredOffsets(t *testing.T) {
 		Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: 3, LeaderEpoch: -1}},
 	}}
 	check(t, kerr.ErrorForCode(must(commit.RequestWith(t.Context(), old.Conn.Engine)).Topics[0].Partitions[0].ErrorCode))
-	old.run("backup", 0, "1 group")
+	old.addTieredPoint()
 
 	s := startGroupSite(t)
 	s.run("restore --execute --from "+old.config, 2)

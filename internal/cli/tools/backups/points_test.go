@@ -40,11 +40,11 @@ func TestPointsAndDeletedTopicsAreListedWithoutACluster(t *testing.T) {
 	s := startSite(t)
 	s.create("table", 1, "cleanup.policy=compact")
 	s.create("other", 1)
-	s.run("backup", 0)
+	s.copyAll()
 	s.send(s.producer(nil), "table", "a")
-	last := s.backUp().Generation
+	last := s.copyAll().Number
 	check(t, s.Admin.DeleteTopics(t.Context(), "table"))
-	testwait.Until(t, "the deletion", func() bool { return len(s.backUp().Topics) == 1 })
+	testwait.Until(t, "the deletion", func() bool { return len(s.copyAll().Deleted) == 1 })
 	s.wantUnchanged()
 
 	service := filepath.Join(t.TempDir(), "backup.properties")

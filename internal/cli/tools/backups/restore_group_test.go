@@ -227,7 +227,7 @@ func TestAGroupIsRestoredInATieredTopic(t *testing.T) {
 	old := startSite(t)
 	old.fill("orders")
 	old.commit("billing", "orders", 7)
-	old.run("backup", 0)
+	old.addTieredPoint()
 	old.deleteGroup("billing")
 	command := "restore --group billing --execute --from " + old.config
 	if out := old.run(command, 0); strings.Contains(out, "Warning") {

@@ -180,7 +180,7 @@ func TestSomeTopicsGetNoMargin(t *testing.T) {
 	periodic.create("clicks", 1)
 	periodic.write("clicks", "a")
 	periodic.commit("behind", "clicks", 0)
-	periodic.run("backup", 0)
+	periodic.addTieredPoint()
 	s.restore(periodic, "", 2, "issued again in these topics: clicks.", "give --offset-margin a number")
 	s.restore(periodic, "--offset-margin auto", 1, "needs a point of barnabas backup")
 	s.restore(periodic, "--execute --offset-margin 500", 2)

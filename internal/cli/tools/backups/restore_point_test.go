@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -35,9 +34,7 @@ func startPlainSite(t *testing.T, options ...kafkatest.Option) *site {
 // copyAll takes a restore point as barnabas backup does.
 func (s *site) copyAll() state.Point {
 	s.t.Helper()
-	runner := backup.New(backup.Options{Cluster: s.Cluster, Bucket: s.bucket(), Scope: backup.Scope{Include: regexp.MustCompile("")}})
-	defer runner.Close()
-	result, err := runner.Once(s.t.Context())
+	result, err := s.backUp(s.t.Context(), backup.Options{})
 	check(s.t, err)
 	return result.Point
 }
@@ -260,7 +257,7 @@ func TestRecordsThatWereNotUploadedAreALoss(t *testing.T) {
 	old := startSite(t)
 	old.create("orders", 1, "remote.storage.enable=true")
 	old.write("orders", "a", "b", "c")
-	old.run("backup", 0)
+	old.addTieredPoint()
 	s := startSite(t)
 	s.restore(old, "", 1, "--storage-config")
 	s.run("restore --from "+old.config, 2, "Warning: LOSS: Topic orders lacks the last 3 offsets", "Nothing was changed")
@@ -279,9 +276,9 @@ func TestOffsetsOfATieredTopicAreNotIssuedTwice(t *testing.T) {
 	old.fill("logs")
 	old.write("logs", "x", "y", "z")
 	old.commit("done", "logs", 10)
-	old.run("backup", 0)
+	old.addTieredPoint()
 	old.write("logs", "later")
-	old.run("backup", 0)
+	old.addTieredPoint()
 	s := startSite(t)
 	s.run("restore --execute --generation 1 --from "+old.config, 2, "lacks the last 4 offsets", "had read records of topic logs that are not restored, and continue at its end: done.")
 	s.write("logs", "new")
@@ -295,7 +292,7 @@ func TestThePlanNamesConnectorsThatAreAheadOfTheRecords(t *testing.T) {
 	old.fill("lines")
 	old.create("connect-offsets", 1, "cleanup.policy=compact")
 	must(old.producer(nil).SendSync(t.Context(), client.ProducerRecord{Topic: "connect-offsets", Key: []byte(`["tail",{"filename":"f"}]`), Value: []byte(`{"position":7}`)}))
-	old.run("backup", 0)
+	old.addTieredPoint()
 	s := startSite(t)
 	s.run("restore --from "+old.config, 2, "source connectors can be ahead of the restored records: tail. One that writes to lines skips")
 
@@ -365,7 +362,7 @@ func TestARestoreFollowsTheSegmentsThatThePointNames(t *testing.T) {
 	old.write("abandoned", "x0", "x1", "x2", "x3", "x4", "padX", "padY", "padZ")
 	foreign := old.awaitUpload("abandoned", 6)[0]
 	own := old.fill("logs")[0]
-	old.run("backup", 0)
+	old.addTieredPoint()
 	check(t, old.node.Stop())
 	manifest := must(old.bucket().Manifest(t.Context(), foreign))
 	foreign.Partition = own.Partition
@@ -382,7 +379,7 @@ func TestAGroupReadsAPartitionThatIsNewerThanTheBackup(t *testing.T) {
 	old := startSite(t)
 	old.fill("logs")
 	old.commit("g", "logs", 3)
-	old.run("backup", 0)
+	old.addTieredPoint()
 	point := must(journal.Open(t.Context(), journal.Location{Store: old.bucket().Store()})).Newest()
 	check(t, old.Admin.CreatePartitions(t.Context(), client.NewPartitions{Topic: "logs", Total: 2}))
 	p := old.producer(nil)
@@ -414,7 +411,7 @@ func TestARecordWithoutAKeyIsRestored(t *testing.T) {
 	check(t, old.Admin.AlterConfigs(t.Context(), client.ConfigChanges{client.TopicConfigs("table"): {client.Set("cleanup.policy", "compact")}}))
 	testwait.Until(t, "the policy", func() bool { return old.configOf("table")["cleanup.policy"] == "compact" })
 	old.write("table", "a")
-	old.run("backup", 0)
+	old.addTieredPoint()
 	s := startPlainSite(t)
 	for name, option := range map[string]string{"imported": "", "produced": " --new-offsets"} {
 		s.restore(old, "--execute --topic table --as "+name+option, 0)

@@ -68,7 +68,7 @@ func TestALostClusterComesBack(t *testing.T) {
 	check(t, old.Admin.AlterConfigs(ctx, client.ConfigChanges{client.GroupConfigs("idle"): {client.Set("consumer.session.timeout.ms", "50000")}}))
 	check(t, old.Admin.AlterUserSCRAMCredentials(ctx, client.SetSCRAMPassword("alice", client.SCRAMCredential{Mechanism: "SCRAM-SHA-256", Iterations: 4096}, "secret")))
 	testwait.Until(t, "the user", func() bool { return len(must(old.Admin.DescribeUserSCRAMCredentials(ctx))) == 1 })
-	old.run("backup", 0, "generation 1", "Not protected: the records of clicks")
+	old.addTieredPoint()
 	old.wantUnchanged()
 
 	s := startSite(t, withACLs()...)
@@ -128,7 +128,7 @@ func TestARestoredTopicIsReplicatedAndRestoredAgain(t *testing.T) {
 	old := startSite(t)
 	old.fill("logs")
 	old.commit("g", "logs", 3)
-	old.run("backup", 0)
+	old.addTieredPoint()
 	// As after an unclean election whose leader has uploaded nothing: the second segment is half foreign.
 	old.amendPoint(func(point *state.Point) {
 		id, _, _ := point.TopicNamed("logs")
@@ -151,7 +151,7 @@ func TestARestoredTopicIsReplicatedAndRestoredAgain(t *testing.T) {
 	check(t, cluster.Node(leader).Stop())
 	s = connect(t, cluster.Node(leader%3+1), dir)
 	s.wantRecords("logs", "0:pad0 1:pad1 2:pad2 6:padA 7:padB 8:padC")
-	s.run("backup", 0)
+	s.addTieredPoint()
 
 	third := startSite(t)
 	third.run("restore --execute --from "+s.config, 1, "has 3 replicas")
@@ -235,7 +235,7 @@ func TestARestoreContinuesAfterEachStep(t *testing.T) {
 	old.awaitUpload("tiered", 2)
 	old.commit("g", "tiered", 1)
 	old.commit("g", "table", 1)
-	old.run("backup", 0)
+	old.addTieredPoint()
 	old.wantUnchanged()
 	s := startSite(t)
 	for topic, want := range map[string]string{"tiered": "0:pad0 1:pad1", "table": "0:a 1:b 2:c"} {
@@ -293,7 +293,7 @@ func TestARenamedTopicKeepsItsACLs(t *testing.T) {
 	old.createACLs(topicACL("DENY", "eve", "PREFIXED", "pay"), topicACL("ALLOW", "*", "LITERAL", "*"), topicACL("ALLOW", "bob", "LITERAL", "payments"), topicACL("ALLOW", "carl", "LITERAL", "other"))
 	old.create("payments", 1, "cleanup.policy=compact")
 	old.send(old.producer(nil), "payments", "a")
-	old.run("backup", 0)
+	old.addTieredPoint()
 	command := "restore --execute --topic payments --as drill --from " + old.config
 
 	open := startSite(t)
@@ -335,7 +335,7 @@ func TestARestoreRefusesWhatWouldGoWrong(t *testing.T) {
 	old.create("reborn", 1)
 	old.send(old.producer(nil), "table", "a")
 	old.send(old.producer(nil), "reborn", "a")
-	old.run("backup", 0)
+	old.addTieredPoint()
 	check(t, old.Admin.DeleteTopics(t.Context(), "reborn"))
 	old.fill("reborn")
 	old.fill("newer")
@@ -387,7 +387,7 @@ func TestThePlanWarnsOfAGroupWithMembers(t *testing.T) {
 	old.fill("logs")
 	old.commit("app", "logs", 1)
 	old.commit("idle", "logs", 1)
-	old.run("backup", 0)
+	old.addTieredPoint()
 
 	s := startSite(t)
 	s.create("other", 1)
@@ -414,10 +414,10 @@ func TestAWrongStoreIsRefused(t *testing.T) {
 	s := startSite(t)
 	wrong := t.TempDir()
 	option := " --storage-config " + storeConfig(t, wrong)
-	s.run("restore --execute --from "+s.config+option, 1, "not the store that the cluster uses", "_clusters/")
+	command := "restore --execute --from " + s.config + option
+	s.run(command, 1, "not the store that the cluster uses", "_clusters/")
 	segments := s.fill("logs")
-	s.run("backup"+option, 1, "not the store that the cluster uses", "logs-")
-	s.run("backup --every 1ms"+option, 1, "not the store that the cluster uses")
+	s.run(command, 1, "not the store that the cluster uses", "logs-")
 	s.run("verify-remote"+option, 3, "WRONG-STORE")
 	if entries := must(os.ReadDir(wrong)); len(entries) > 0 {
 		t.Errorf("the wrong store has %v", entries)
@@ -426,13 +426,12 @@ func TestAWrongStoreIsRefused(t *testing.T) {
 	// A broker that has used the wrong store by mistake has left its marker there, and then an upload.
 	check(t, os.CopyFS(wrong+"/_clusters", os.DirFS(s.dir+"/_clusters")))
 	must(s.producer(nil).SendSync(t.Context(), client.ProducerRecord{Topic: remotelog.MetadataTopic, Value: []byte("unreadable")}))
-	s.run("backup"+option, 1, "lacks the newest uploads")
+	s.run(command, 1, "lacks the newest uploads")
 	manifest := s.path(segments[2], bucket.ManifestSuffix)
 	stray := strings.Replace(manifest, s.dir, wrong, 1)
 	check(t, os.MkdirAll(filepath.Dir(stray), 0o700))
 	check(t, os.Rename(manifest, stray))
-	s.run("backup"+option, 1, "lacks most of the uploads")
-	s.run("backup", 0, "More may be uploaded")
+	s.run(command, 1, "lacks most of the uploads")
 }
 
 // Apache Kafka 4.4 responds to the restore keys as to any unknown key.
@@ -467,7 +466,6 @@ func TestMistakesOnTheCommandLine(t *testing.T) {
 		"restore --from f --at noon":               "--at: ",
 		"restore --from f --at 2999-01-01":         "--at must be a time in the past",
 		"restore --from f --at 1h --generation 1":  "generation",
-		"backup --every 0s":                        "--every must be",
 		"verify-remote --parallelism 0":            "--parallelism must be",
 		"verify-remote --grace soon":               "--grace must be",
 		"restore --from f --replication-factor -1": "--replication-factor must be",
@@ -493,7 +491,7 @@ func TestARestoreRebuildsLostIndexes(t *testing.T) {
 	})
 	old.send(old.producer(nil), "orders", "pad4", "pad5", "pad6", "pad7")
 	segments := old.awaitUpload("orders", 7)
-	old.run("backup", 0)
+	old.addTieredPoint()
 	// The abort marker is in the second segment, and its transaction begins in the first.
 	for _, segment := range segments[1:] {
 		check(t, os.Remove(old.path(segment, bucket.IndexesSuffix)))
@@ -510,7 +508,7 @@ func TestAMoreOpenTargetIsReported(t *testing.T) {
 	t.Parallel()
 	old := startSite(t, withACLs()...)
 	old.create("hidden", 1)
-	old.run("backup", 0)
+	old.addTieredPoint()
 	command := "restore --topic hidden --as copy --from " + old.config
 	startSite(t).run(command, 1, "the target has no authorizer")
 

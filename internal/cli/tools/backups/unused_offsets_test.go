@@ -65,7 +65,7 @@ func TestGapsOfATieredTopicAreNotCounted(t *testing.T) {
 	t.Parallel()
 	old := startSite(t)
 	old.fill("orders")
-	old.backUp()
+	old.addTieredPoint()
 	s := startSite(t)
 	s.run("restore --execute --from "+old.config, 2, "lacks the last 1 offsets")
 	if end := s.wantCount("orders", int64(len(s.records("orders")))); end <= int64(len(s.records("orders"))) {

@@ -17,7 +17,7 @@ func TestVerifyBackupNamesADamagedOrMissingObject(t *testing.T) {
 	s.create("table", 1, "cleanup.policy=compact")
 	s.createTiered("logs", 1)
 	s.send(s.producer(nil), "table", "pad")
-	s.run("backup", 0)
+	s.addTieredPoint()
 	check(t, s.node.Stop())
 	verify := "verify-backup --from file://" + s.dir
 	runOffline(t, verify+" --read-data", 0, "1 restore point and 1 pack", "remote segments of 1 tiered topic", "The backup is intact")

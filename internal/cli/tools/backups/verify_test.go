@@ -31,7 +31,7 @@ func TestVerifyRemoteNamesEachDisagreement(t *testing.T) {
 	t.Parallel()
 	s := startSite(t)
 	segments := s.fill("logs")
-	s.run("backup", 0)
+	s.addTieredPoint()
 	if output := s.run("verify-remote --read-data --grace 0s", 0, "Checked 3 segments", "9 objects"); strings.Contains(output, "Skipped") {
 		t.Errorf("_backup/ or _clusters/ is not ignored: %s", output)
 	}
@@ -129,12 +129,10 @@ func TestMetadataInAPartitionThatBrokersDoNotReadIsReported(t *testing.T) {
 	s := startSite(t, kafkatest.Config("rlmm.config.remote.log.metadata.topic.num.partitions", "2"))
 	segment := s.fill("logs")[0]
 	s.run("verify-remote", 0)
-	s.run("backup", 0)
 	segment.ID = kafka.UUID{9}
 	segment.Broker = kafka.NoBroker
 	segment.State = remotelog.CopyStarted
 	other := 1 - remoterec.Partition(segment.Partition, 2)
 	must(s.producer(nil).SendSync(t.Context(), client.ProducerRecord{Topic: remotelog.MetadataTopic, Partition: &other, Value: must(catalog.EncodeSegment(segment))}))
 	s.run("verify-remote", 3, "MISPLACED-METADATA logs-0", "brokers read only partition")
-	s.run("backup", 2, "since generation 1", "Partition logs-0", "brokers read only partition")
 }

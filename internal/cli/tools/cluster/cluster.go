@@ -70,7 +70,6 @@ commands:
   api-versions          list the API versions that each node supports
   rebalance             even out replicas, bytes and leaders
   drain BROKER          move all replicas off a broker
-  backup                frozen; use barnabas backup instead
   restore               restore topics or a whole cluster from a backup
   promote               open the topics of a standby cluster to clients
   restore-points        list the restore points of a backup
