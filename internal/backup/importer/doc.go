@@ -45,5 +45,5 @@
 //	route.go       finds leaders, and decides when to give up
 //	connection.go  the connections with the import's client id
 //	reset.go       empties partitions of followed topics
-//	supported.go   whether a cluster serves imports, gaps and followed topics
+//	supported.go   whether a cluster serves imports
 package importer

@@ -48,9 +48,6 @@ type Importer struct {
 	running context.Context
 	fail    context.CancelCauseFunc
 	workers sync.WaitGroup
-	// coveredAtEnd is the largest gap that the last batch of a log covers. The goroutine that calls the methods owns
-	// it.
-	coveredAtEnd kafka.Offset
 	// pending has the partitions with a pending batch or gap, each with the size of that batch. pendingBytes is the
 	// sum of the sizes. The goroutine that calls the methods owns both.
 	pending      map[kafka.TopicPartition]int
@@ -84,8 +81,6 @@ func open(ctx context.Context, cluster transport, partitions []kafka.TopicPartit
 		pending:      map[kafka.TopicPartition]int{},
 		brokers:      map[int32]*broker{},
 		progress:     make(chan struct{}),
-
-		coveredAtEnd: MaxCovered,
 	}
 	i.running, i.fail = context.WithCancelCause(context.WithoutCancel(ctx))
 	i.mu.Lock()
@@ -102,10 +97,6 @@ func open(ctx context.Context, cluster transport, partitions []kafka.TopicPartit
 	}
 	return i, nil
 }
-
-// UseEmptyBatchesAtEnds has Flush end a log with an empty batch instead of a last batch that covers more than a
-// few unused offsets. That is better for clients if ServesGaps is true, and worse otherwise.
-func (i *Importer) UseEmptyBatchesAtEnds() { i.coveredAtEnd = maxCoveredAtEnd }
 
 // Ends returns the committed log end of each partition.
 func (i *Importer) Ends() map[kafka.TopicPartition]kafka.Offset {
@@ -184,7 +175,7 @@ func (i *Importer) extend(ctx context.Context, partition kafka.TopicPartition, b
 // the last batch is still pending, and the gap after it is written in one piece.
 func (i *Importer) Flush(ctx context.Context) error {
 	for partition := range i.pending {
-		if err := i.extend(ctx, partition, func(s *sequence) ([]byte, error) { return s.emit(nil, i.coveredAtEnd), nil }); err != nil {
+		if err := i.extend(ctx, partition, func(s *sequence) ([]byte, error) { return s.emit(nil, maxCoveredAtEnd), nil }); err != nil {
 			return err
 		}
 	}

@@ -195,23 +195,18 @@ func TestMarkersLeaveNoEmptyBatches(t *testing.T) {
 	})
 }
 
-func TestAGapAtTheEndHasTheShapeThatTheBrokersServeBest(t *testing.T) {
+func TestOnlyASmallGapAtTheEndIsCoveredByTheLastBatch(t *testing.T) {
 	for _, c := range []struct {
-		servesGaps bool
 		end        kafka.Offset
 		want       string
 	}{
-		{servesGaps: true, end: 101, want: "0..100[0]@1000000"},
-		{servesGaps: true, end: 102, want: "0..0[0]@1000000 1..101[]@1000000"},
-		{end: 10_001, want: "0..10000[0]@1000000"},
+		{end: 101, want: "0..100[0]@1000000"},
+		{end: 102, want: "0..0[0]@1000000 1..101[]@1000000"},
 		{end: 1_000_000, want: "0..0[0]@1000000 1..999999[]@1000000"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			cluster := newFakeCluster(1)
 			i := cluster.open(t)
-			if c.servesGaps {
-				i.UseEmptyBatchesAtEnds()
-			}
 			check(t, i.Append(t.Context(), first, batchOf(1, 0)))
 			check(t, i.RaiseEnd(t.Context(), first, c.end/2))
 			check(t, i.RaiseEnd(t.Context(), first, c.end))

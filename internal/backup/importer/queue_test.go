@@ -14,7 +14,7 @@ func TestTheRestOfAChunkFollowsAChangeOfTheLeader(t *testing.T) {
 	batches, _, err := s.take(slices.Concat(batchOf(1, 0), batchOf(1, 5)))
 	check(t, err)
 	check(t, q.push(batches, s))
-	batches = s.emit(nil, MaxCovered)
+	batches = s.emit(nil, maxCovered)
 	check(t, q.push(batches, s))
 	for _, step := range []struct {
 		end  kafka.Offset

@@ -38,7 +38,7 @@ func TestResetReachesAReplicaThatReturnsAfterTheRelease(t *testing.T) {
 	t.Parallel()
 	cluster := testnode.StartCluster(t, 3)
 	c := connectTo(t, cluster.Addrs()...)
-	if ok, err := Follows(c.ctx, c.Cluster); !ok || err != nil {
+	if ok, err := Supported(c.ctx, c.Cluster); !ok || err != nil {
 		t.Fatalf("follows: %t, %v", ok, err)
 	}
 	c.hold(2, 3, map[string]string{kafka.RestoreFollowsKey: "source", "min.insync.replicas": "2"}).Close()

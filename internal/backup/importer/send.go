@@ -166,7 +166,7 @@ func resultsOf(response *kmsg.ProduceResponse) map[partitionID]*kmsg.ProduceResp
 	return results
 }
 
-var errNoImport = errors.New("the broker does not serve imports, as Apache Kafka and Barnabas 0.3 do not; move the partition's leadership to another broker")
+var errNoImport = errors.New("the broker does not serve imports, as Apache Kafka does not; move the partition's leadership to another broker")
 
 // applyResult updates the queue from the leader's response. The caller holds Importer.mu.
 //

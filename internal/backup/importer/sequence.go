@@ -15,12 +15,12 @@ const (
 	// maxGap limits the unused offsets in a row, because each filler of full size takes a segment. It is
 	// a year of a million records a second.
 	maxGap = 1 << 45
-	// MaxCovered is the largest gap that the batch before it covers, as after compaction. Every broker can
+	// maxCovered is the largest gap that the batch before it covers, as after compaction. Every broker can
 	// serve that shape. But sarama and KafkaJS take a fetch for each such offset while no record follows in
 	// the response, and a share consumer acknowledges each.
-	MaxCovered = 10_000
-	// maxCoveredAtEnd replaces MaxCovered at the end of a log whose brokers serve gaps. It leaves no empty
-	// batch for the last markers, and costs those clients only a moment.
+	maxCovered = 10_000
+	// maxCoveredAtEnd replaces maxCovered at the end of a log. It leaves no empty batch for the last
+	// markers, and costs those clients only a moment.
 	maxCoveredAtEnd = 100
 )
 
@@ -133,7 +133,7 @@ func (s *sequence) add(out []byte, h *record.Header, entry []byte) ([]byte, erro
 	if err := s.skipTo(batch.BaseOffset()); err != nil {
 		return nil, err
 	}
-	out = s.emit(out, MaxCovered)
+	out = s.emit(out, maxCovered)
 	s.last = batch
 	s.next = batch.NextOffset()
 	s.timestamp = max(batch.MaxTimestamp(), kafka.NoTimestamp)

@@ -72,7 +72,7 @@ func TestBatchesBecomeASequenceWithoutGaps(t *testing.T) {
 		s := sequenceAt(c.next)
 		out, rest, err := s.take(c.entries)
 		check(t, err)
-		if got := describe(t, s.emit(out, MaxCovered)); got != c.want || len(rest) > 0 || !bytes.Equal(c.entries, before) {
+		if got := describe(t, s.emit(out, maxCovered)); got != c.want || len(rest) > 0 || !bytes.Equal(c.entries, before) {
 			t.Errorf("%s: got %s, want %s", c.name, got, c.want)
 		}
 	}

@@ -20,35 +20,19 @@ import (
 // died is listed until its session ends.
 const probeTimeout = 10 * time.Second
 
-// Supported reports whether every live broker serves imports and the active controller accepts TopicKey.
-// It is false if one of them is Apache Kafka or Barnabas 0.3. It changes nothing. If only ALTER on the
-// cluster is missing, the error says so and wraps client.ErrClusterAuthorization.
+// Supported reports whether every live broker serves imports, and the active controller accepts restoring and followed
+// topics. It changes nothing. If only ALTER on the cluster is missing, the error says so and wraps
+// client.ErrClusterAuthorization.
 func Supported(ctx context.Context, cluster *inspect.Cluster) (bool, error) {
-	ok, err := brokersHaveLevel(ctx, cluster, kafka.ImportLevelBasic)
+	ok, err := askBrokers(ctx, cluster)
 	if !ok {
 		return false, err
 	}
-	return controllerAccepts(ctx, cluster.Conn, TopicKey)
+	return controllerAccepts(ctx, cluster.Conn)
 }
 
-// Follows is Supported for followed topics, which have kafka.RestoreFollowsKey and can be Reset. It is false
-// if a live broker or the active controller is Barnabas 0.4, or is not Supported.
-func Follows(ctx context.Context, cluster *inspect.Cluster) (bool, error) {
-	ok, err := brokersHaveLevel(ctx, cluster, kafka.ImportLevelStandby)
-	if !ok {
-		return false, err
-	}
-	return controllerAccepts(ctx, cluster.Conn, TopicKey, kafka.RestoreFollowsKey)
-}
-
-// ServesGaps reports whether every live broker gets all common clients past an empty batch at the end of
-// a log or a segment. It is false if one of them is Barnabas 0.4, or is not Supported.
-func ServesGaps(ctx context.Context, cluster *inspect.Cluster) (bool, error) {
-	return brokersHaveLevel(ctx, cluster, kafka.ImportLevelFillers)
-}
-
-// brokersHaveLevel repeats brokersImport while a broker cannot be reached.
-func brokersHaveLevel(ctx context.Context, cluster *inspect.Cluster, level int16) (bool, error) {
+// askBrokers repeats brokersImport while a broker cannot be reached.
+func askBrokers(ctx context.Context, cluster *inspect.Cluster) (bool, error) {
 	conn, err := connect(cluster)
 	if err != nil {
 		return false, err
@@ -56,16 +40,16 @@ func brokersHaveLevel(ctx context.Context, cluster *inspect.Cluster, level int16
 	defer conn.Close()
 	deadline := time.Now().Add(conn.Timeout)
 	for {
-		ok, err := conn.brokersImport(ctx, level)
+		ok, err := conn.brokersImport(ctx)
 		if !adminconn.IsUnreachable(err) || time.Now().After(deadline) || !retry.Sleep(ctx, adminconn.RetryPause) {
 			return ok, err
 		}
 	}
 }
 
-// brokersImport reports whether all listed brokers declare a level of the import. One that does not decides it,
+// brokersImport reports whether all listed brokers declare kafka.ImportLevel. One that does not decides it,
 // also if others cannot be reached.
-func (c *connection) brokersImport(ctx context.Context, level int16) (bool, error) {
+func (c *connection) brokersImport(ctx context.Context) (bool, error) {
 	metadata, err := c.Metadata(ctx, []string{})
 	if err != nil {
 		return false, err
@@ -74,7 +58,7 @@ func (c *connection) brokersImport(ctx context.Context, level int16) (bool, erro
 		return false, errors.New("the cluster has no live broker")
 	}
 	hasLevel := func(f kmsg.ApiVersionsResponseSupportedFeature) bool {
-		return f.Name == kafka.FeatureImport && f.MaxVersion >= level
+		return f.Name == kafka.FeatureImport && f.MaxVersion >= kafka.ImportLevel
 	}
 	var failure error
 	for _, b := range metadata.Brokers {
@@ -96,10 +80,10 @@ func (c *connection) brokersImport(ctx context.Context, level int16) (bool, erro
 	return failure == nil, failure
 }
 
-// controllerAccepts validates the creation of a topic in which the keys are true.
-func controllerAccepts(ctx context.Context, conn *adminconn.Conn, keys ...string) (bool, error) {
+// controllerAccepts validates the creation of a followed topic.
+func controllerAccepts(ctx context.Context, conn *adminconn.Conn) (bool, error) {
 	var configs []kmsg.CreateTopicsRequestTopicConfig
-	for _, key := range keys {
+	for _, key := range []string{TopicKey, kafka.RestoreFollowsKey} {
 		configs = append(configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: kmsg.StringPtr("true")})
 	}
 	request := kmsg.NewPtrCreateTopicsRequest()

@@ -37,8 +37,7 @@ func (p *Plan) reviewFinished(ctx context.Context) error {
 			p.planOffsetsOfCopy(t)
 		}
 		needsMargin := wantsMargin && takesMargin(t)
-		// Brokers of 0.4 record no gaps, so on them a margin cannot be checked.
-		if needsMargin && p.servesGaps && !t.hasMarginIn(recorded.Gaps, *p.options.OffsetMargin) {
+		if needsMargin && !t.hasMarginIn(recorded.Gaps, *p.options.OffsetMargin) {
 			withoutMargin = append(withoutMargin, t.Name)
 		}
 	}

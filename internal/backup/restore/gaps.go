@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"barnabas/internal/backup/importer"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
@@ -21,9 +20,6 @@ func (p *Plan) describeGaps() {
 	topics = slices.DeleteFunc(topics, func(t *Topic) bool { return t.method != byImport })
 	p.describeLag(topics)
 	p.describeWriters(topics)
-	if !p.servesGaps {
-		p.warnOfEmptyEnds(topics)
-	}
 }
 
 func (p *Plan) describeMargins(topics []*Topic) {
@@ -108,22 +104,6 @@ func (p *Plan) describeLag(topics []*Topic) {
 	if len(behind) > 0 {
 		p.note("Up to %d unused offsets follow the restored records of a partition. Monitors that subtract offsets count them as lag of the groups that are behind, "+
 			"at the latest until those have read a new record: %s.", largest, listNames(sorting.Keys(behind)))
-	}
-}
-
-// warnOfEmptyEnds names the partitions that end with an empty batch, for a target that sends it to every client.
-func (p *Plan) warnOfEmptyEnds(topics []*Topic) {
-	var partitions []string
-	for _, t := range topics {
-		for number, extent := range t.extents {
-			if extent.RecordsEnd > extent.LogStart && extent.End-extent.RecordsEnd > importer.MaxCovered {
-				partitions = append(partitions, fmt.Sprintf("%s-%d", t.Name, number))
-			}
-		}
-	}
-	if len(partitions) > 0 {
-		p.warn("These partitions end with over %d unused offsets: %s. On brokers of Barnabas 0.4, kafka-go reads such a partition again and again until it gets a new record, "+
-			"and KafkaJS repeats its fetch without a pause. Upgrade the brokers before you start such a consumer.", importer.MaxCovered, listNames(partitions))
 	}
 }
 

@@ -37,9 +37,6 @@ func (e *execution) importRecords(ctx context.Context, topics []*Topic) error {
 		return err
 	}
 	defer target.Close()
-	if e.servesGaps {
-		target.UseEmptyBatchesAtEnds()
-	}
 	from := firstMissing(topics, target.Ends())
 	lastEnds := map[state.PartitionID]kafka.Offset{}
 	err = e.readCopied(ctx, topics, from, nil, func(id state.PartitionID, batches []byte) error {

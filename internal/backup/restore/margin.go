@@ -21,13 +21,9 @@ const EstimatedMargin int64 = -1
 //
 // There is no margin unless the user asks for one, because no gap at the end of a log suits every reader. A
 // program that loads a topic until it gets the record just below the end offset would wait for a new record.
-func (p *Plan) planMargins(ctx context.Context) (err error) {
+func (p *Plan) planMargins(ctx context.Context) error {
 	if p.NewOffsets {
 		return nil
-	}
-	p.servesGaps, err = importer.ServesGaps(ctx, p.options.Cluster)
-	if err != nil {
-		return err
 	}
 	topics := p.topicsWithMargin()
 	margins, err := p.chooseMargins(ctx, topics)

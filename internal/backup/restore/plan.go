@@ -102,8 +102,6 @@ type Plan struct {
 	earlier map[string]earlierRun
 	// segmentProgress is what earlier runs have written to the target's bucket, by topic.
 	segmentProgress map[string]progress.Topic
-	// servesGaps is set if the target's brokers get every common client past a gap.
-	servesGaps bool
 	// inPlace is set if the point is of the target itself.
 	inPlace             bool
 	access              access

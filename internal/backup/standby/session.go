@@ -62,8 +62,8 @@ type appliedAccess struct {
 
 // checkStandbyBrokers refuses a cluster that cannot have followed topics.
 func checkStandbyBrokers(ctx context.Context, cluster *inspect.Cluster) error {
-	follows, err := importer.Follows(ctx, cluster)
-	if err == nil && !follows {
+	imports, err := importer.Supported(ctx, cluster)
+	if err == nil && !imports {
 		return errors.New("a standby needs Barnabas 0.5 or later on all its nodes; bootstrap.servers must name the standby, and not the source")
 	}
 	return err

@@ -30,7 +30,7 @@ func (o *Options) answerApiVersions(c *call, served *wire.Served, scope wire.Sco
 		Supported: SupportedFeatures(), Finalized: o.finalized(img), FinalizedEpoch: int64(img.Position.Offset),
 	}
 	if c.Header.ClientID == kafka.ImportClientID && scope == wire.Broker {
-		a.Supported = append(a.Supported, wire.FeatureRange{Name: kafka.FeatureImport, Min: kafka.ImportLevelBasic, Max: kafka.ImportLevelStandby})
+		a.Supported = append(a.Supported, wire.FeatureRange{Name: kafka.FeatureImport, Min: kafka.ImportLevel, Max: kafka.ImportLevel})
 	}
 	req := c.Msg.(*kmsg.ApiVersionsRequest)
 	resp := a.Answer(c.Header.Version, req)

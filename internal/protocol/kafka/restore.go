@@ -46,12 +46,6 @@ const ImportClientID = "__barnabas_import"
 // ApiVersions responses to ImportClientID, and is never registered or finalized.
 const FeatureImport = "barnabas.import"
 
-// The levels of FeatureImport.
-const (
-	// ImportLevelBasic is that of a broker which takes imports.
-	ImportLevelBasic = 1
-	// ImportLevelFillers is that of a broker which also serves empty batches so that every common client gets past them.
-	ImportLevelFillers = 2
-	// ImportLevelStandby is that of a broker which also honors RestoreFollowsKey and RestoreFirstEpochKey.
-	ImportLevelStandby = 3
-)
+// ImportLevel is the level of FeatureImport at which a broker takes imports, serves empty batches so that every common
+// client gets past them, and honors RestoreFollowsKey and RestoreFirstEpochKey. A broker below it does not import.
+const ImportLevel = 3
