@@ -24,6 +24,8 @@ func Listen(t testing.TB) net.Listener {
 type FakeNode struct {
 	// MaxVersions lists the APIs that the node serves besides ApiVersions.
 	MaxVersions map[kmsg.Key]int16
+	// Features are those that its ApiVersions response lists as supported.
+	Features []kmsg.ApiVersionsResponseSupportedFeature
 	// Fill receives an empty response for each request. It may be called concurrently.
 	Fill func(kmsg.Response)
 }
@@ -57,6 +59,7 @@ func (n FakeNode) serveRequest(conn net.Conn) error {
 	out := append(make([]byte, 4), frame[4:8]...)
 	if r, ok := resp.(*kmsg.ApiVersionsResponse); ok {
 		r.ApiKeys = []kmsg.ApiVersionsResponseApiKey{{ApiKey: kmsg.ApiVersions.Int16(), MaxVersion: 3}}
+		r.SupportedFeatures = n.Features
 		for key, version := range n.MaxVersions {
 			r.ApiKeys = append(r.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key.Int16(), MaxVersion: version})
 		}

@@ -16,9 +16,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/backup/importer"
 	"barnabas/internal/backup/restore"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/testwait"
+	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tooltest"
 	"barnabas/internal/objectstore"
 	"barnabas/internal/protocol/kafka"
@@ -521,6 +523,31 @@ func TestAMoreOpenTargetIsReported(t *testing.T) {
 	for _, closed := range []*site{s, startSite(t, withACLs()...)} {
 		if out := closed.run(command, 0); strings.Contains(out, "allow.everyone") {
 			t.Errorf("a closed topic is reported:\n%s", out)
+		}
+	}
+}
+
+// Barnabas 0.4 lists level 1, and 0.5 the levels 1 to 3.
+func TestOnlyABrokerOfTheCurrentLevelImports(t *testing.T) {
+	t.Parallel()
+	for level, want := range map[int16]bool{1: false, 3: true} {
+		listener := tooltest.Listen(t)
+		port := int32(listener.Addr().(*net.TCPAddr).Port)
+		features := []kmsg.ApiVersionsResponseSupportedFeature{{Name: kafka.FeatureImport, MinVersion: 1, MaxVersion: level}}
+		go tooltest.FakeNode{Features: features, MaxVersions: map[kmsg.Key]int16{kmsg.Metadata: 12, kmsg.CreateTopics: 7}, Fill: func(response kmsg.Response) {
+			switch r := response.(type) {
+			case *kmsg.MetadataResponse:
+				r.Brokers = []kmsg.MetadataResponseBroker{{NodeID: 1, Host: "127.0.0.1", Port: port}}
+				r.ControllerID = 1
+			case *kmsg.CreateTopicsResponse:
+				r.Topics = []kmsg.CreateTopicsResponseTopic{{}}
+			}
+		}}.Serve(listener)
+		target := tool.Target{Servers: listener.Addr().String()}
+		admin := must(tool.OpenAdmin(tool.IO{Context: t.Context(), Stderr: t.Output()}, target))
+		t.Cleanup(admin.Done)
+		if got := must(importer.Supported(t.Context(), must(clusterOf(admin, target)))); got != want {
+			t.Errorf("a broker of level %d imports: %t", level, got)
 		}
 	}
 }
