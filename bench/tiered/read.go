@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"barnabas/bench/proc"
 )
 
@@ -175,12 +177,16 @@ func (t *trial) readShares(b *broker, l *topic, count int64) (remoteCost, proc.M
 	}
 	c, err := t.measureRemote(b, func() (int64, error) {
 		var total atomic.Int64
-		err := inParallel(int(count), int(count), func(i int) error {
-			share := scan{log: l, from: l.sealed * int64(i) / count, to: l.sealed * int64(i+1) / count, fetchBytes: 256 << 10}
-			bytes, err := share.run(b.Address())
-			total.Add(bytes)
-			return err
-		})
+		var readers errgroup.Group
+		for i := range count {
+			readers.Go(func() error {
+				share := scan{log: l, from: l.sealed * i / count, to: l.sealed * (i + 1) / count, fetchBytes: 256 << 10}
+				bytes, err := share.run(b.Address())
+				total.Add(bytes)
+				return err
+			})
+		}
+		err := readers.Wait()
 		return total.Load(), err
 	})
 	memory, memoryErr := proc.ReadMemory(b.PID())

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 
+	"golang.org/x/sync/errgroup"
+
 	"barnabas/bench/barestore"
 )
 
@@ -81,37 +83,24 @@ func (s *store) readRanges(objects []object) (int64, error) {
 			requests = append(requests, barestore.Request{Method: http.MethodGet, Key: o.Key, Header: header, Read: discard})
 		}
 	}
-	return sizeOf(objects), inParallel(connections, len(requests), func(i int) error { return s.Do(requests[i]) })
+	return sizeOf(objects), s.doAll(connections, requests)
 }
 
 // copyAll copies objects inside the store, as many at a time as a restore does.
 func (s *store) copyAll(objects []object, prefix string) (int64, error) {
-	return sizeOf(objects), inParallel(16, len(objects), func(i int) error {
-		header := map[string]string{"X-Amz-Copy-Source": bucketName + "/" + objects[i].Key}
-		return s.Do(barestore.Request{Method: http.MethodPut, Key: prefix + objects[i].Key, Header: header})
-	})
+	var requests []barestore.Request
+	for _, o := range objects {
+		header := map[string]string{"X-Amz-Copy-Source": bucketName + "/" + o.Key}
+		requests = append(requests, barestore.Request{Method: http.MethodPut, Key: prefix + o.Key, Header: header})
+	}
+	return sizeOf(objects), s.doAll(16, requests)
 }
 
-// inParallel calls do with each number below count. A worker ends at its first error.
-func inParallel(workers, count int, do func(i int) error) error {
-	next := make(chan int, count)
-	for i := range count {
-		next <- i
+func (s *store) doAll(connections int, requests []barestore.Request) error {
+	var running errgroup.Group
+	running.SetLimit(connections)
+	for _, r := range requests {
+		running.Go(func() error { return s.Do(r) })
 	}
-	close(next)
-	errs := make(chan error, workers)
-	var all sync.WaitGroup
-	for range workers {
-		all.Go(func() {
-			for i := range next {
-				if err := do(i); err != nil {
-					errs <- err
-					return
-				}
-			}
-		})
-	}
-	all.Wait()
-	close(errs)
-	return <-errs
+	return running.Wait()
 }

@@ -197,8 +197,8 @@ func TestMarkersLeaveNoEmptyBatches(t *testing.T) {
 
 func TestOnlyASmallGapAtTheEndIsCoveredByTheLastBatch(t *testing.T) {
 	for _, c := range []struct {
-		end        kafka.Offset
-		want       string
+		end  kafka.Offset
+		want string
 	}{
 		{end: 101, want: "0..100[0]@1000000"},
 		{end: 102, want: "0..0[0]@1000000 1..101[]@1000000"},

@@ -1,15 +1,17 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/progress"
 	"barnabas/internal/backup/state"
-	"barnabas/internal/base/workers"
 	"barnabas/internal/remotelog/bucket"
 )
 
@@ -167,11 +169,16 @@ func NewPlan(ctx context.Context, o Options) (*Plan, error) {
 
 func (p *Plan) planTopics(ctx context.Context) error {
 	p.positions = positionsOf(p.point.Point)
-	err := each(ctx, len(p.Topics), topicsAtATime, func(ctx context.Context, i int) error {
-		p.options.Progress("planning topic %d of %d", i+1, len(p.Topics))
-		return p.planTopic(ctx, p.Topics[i])
-	})
-	if err != nil {
+	planning, running := errgroup.WithContext(ctx)
+	planning.SetLimit(topicsAtATime)
+	for i, t := range p.Topics {
+		planning.Go(func() error {
+			p.options.Progress("planning topic %d of %d", i+1, len(p.Topics))
+			return p.planTopic(running, t)
+		})
+	}
+	// A topic's plan takes some failed requests for mere warnings, so a cancellation need not cause an error.
+	if err := cmp.Or(planning.Wait(), ctx.Err()); err != nil {
 		return err
 	}
 	if err := p.findDamage(ctx); err != nil {
@@ -194,19 +201,4 @@ func sourceError(err error) error {
 		return err
 	}
 	return fmt.Errorf("--from: %w", err)
-}
-
-// each calls do for 0 to n-1 on at most limit goroutines. The first error cancels the others.
-func each(ctx context.Context, n, limit int, do func(context.Context, int) error) error {
-	ctx, fail := context.WithCancelCause(ctx)
-	defer fail(nil)
-	workers.Each(n, limit, func(i int) {
-		if ctx.Err() != nil {
-			return
-		}
-		if err := do(ctx, i); err != nil {
-			fail(err)
-		}
-	})
-	return context.Cause(ctx)
 }

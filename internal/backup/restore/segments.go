@@ -9,6 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"barnabas/client"
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/progress"
@@ -63,13 +65,17 @@ func (p *Plan) planPartitions(ctx context.Context, t *Topic) error {
 	for number := range int32(t.Partitions) {
 		t.partitions = append(t.partitions, p.newPartition(t, number))
 	}
-	err := each(ctx, t.Partitions, max(1, p.options.Parallelism/min(len(p.Topics), topicsAtATime)), func(ctx context.Context, i int) error {
-		if err := t.partitions[i].plan(ctx, t.epoch-1); err != nil {
-			return fmt.Errorf("partition %s-%d: %w", t.Source, i, err)
-		}
-		return nil
-	})
-	if err != nil {
+	planning, running := errgroup.WithContext(ctx)
+	planning.SetLimit(max(1, p.options.Parallelism/min(len(p.Topics), topicsAtATime)))
+	for i, part := range t.partitions {
+		planning.Go(func() error {
+			if err := part.plan(running, t.epoch-1); err != nil {
+				return fmt.Errorf("partition %s-%d: %w", t.Source, i, err)
+			}
+			return nil
+		})
+	}
+	if err := planning.Wait(); err != nil {
 		return err
 	}
 	var content []string
@@ -155,29 +161,40 @@ func (e *execution) copySegments(ctx context.Context, t *Topic, transfers []tran
 	if err != nil {
 		return err
 	}
-	err = each(ctx, len(transfers), e.options.Parallelism, func(ctx context.Context, i int) (err error) {
-		defer e.requests.take()()
-		switch x := transfers[i]; {
-		case present[bucket.NameOf(x.segment)] == objectsPerSegment:
-		case x.source == nil:
-			err = target.Upload(ctx, x.segment, x.upload, nil)
-		case x.rebuilt != nil:
-			err = target.CopyLog(ctx, e.options.Source, x.source, x.segment, *x.rebuilt)
-		default:
-			err = target.Copy(ctx, e.options.Source, x.source, x.segment)
-		}
-		if err == nil && transfers[i].source != nil {
-			e.reportBytes(int(transfers[i].segment.Size))
-		}
-		return err
-	})
-	if err != nil {
+	copying, running := errgroup.WithContext(ctx)
+	copying.SetLimit(e.options.Parallelism)
+	for _, x := range transfers {
+		copying.Go(func() error {
+			if present[bucket.NameOf(x.segment)] != objectsPerSegment {
+				if err := e.copySegment(running, x); err != nil {
+					return err
+				}
+			}
+			if x.source != nil {
+				e.reportBytes(int(x.segment.Size))
+			}
+			return nil
+		})
+	}
+	if err := copying.Wait(); err != nil {
 		return err
 	}
 	for _, x := range transfers {
 		delete(present, bucket.NameOf(x.segment))
 	}
 	return deleteSegments(ctx, target, present)
+}
+
+func (e *execution) copySegment(ctx context.Context, x transfer) error {
+	defer e.requests.take()()
+	switch target := e.options.Target; {
+	case x.source == nil:
+		return target.Upload(ctx, x.segment, x.upload, nil)
+	case x.rebuilt != nil:
+		return target.CopyLog(ctx, e.options.Source, x.source, x.segment, *x.rebuilt)
+	default:
+		return target.Copy(ctx, e.options.Source, x.source, x.segment)
+	}
 }
 
 const objectsPerSegment = 3

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"golang.org/x/sync/errgroup"
+
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/objectstore"
@@ -65,11 +67,15 @@ func readSource(ctx context.Context, o Options, wanted func(topic string) bool) 
 		}
 	}
 	var done atomic.Int64
-	err = each(ctx, len(segments), o.Parallelism, func(ctx context.Context, i int) error {
-		o.Progress("reading manifest %d of %d", done.Add(1), len(segments))
-		return segments[i].read(ctx, o.Source, listed[segments[i].name])
-	})
-	if err != nil {
+	reading, running := errgroup.WithContext(ctx)
+	reading.SetLimit(o.Parallelism)
+	for _, s := range segments {
+		reading.Go(func() error {
+			o.Progress("reading manifest %d of %d", done.Add(1), len(segments))
+			return s.read(running, o.Source, listed[s.name])
+		})
+	}
+	if err := reading.Wait(); err != nil {
 		return nil, nil, err
 	}
 	byName := map[string][]*tieredTopic{}

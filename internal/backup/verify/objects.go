@@ -7,10 +7,11 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"golang.org/x/sync/errgroup"
+
 	"barnabas/internal/backup/generation"
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/progress"
-	"barnabas/internal/base/workers"
 	"barnabas/internal/objectstore"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
@@ -78,22 +79,18 @@ func (v *verifier) list(ctx context.Context) (map[string]int64, error) {
 
 // checkSegments returns the findings of each segment. It stops at the first failure of the store.
 func (v *verifier) checkSegments(ctx context.Context, segments []remotelog.Segment, sizes map[string]int64) ([][]Finding, error) {
-	ctx, fail := context.WithCancelCause(ctx)
-	defer fail(nil)
+	checking, ctx := errgroup.WithContext(ctx)
+	checking.SetLimit(v.Parallelism)
 	findings := make([][]Finding, len(segments))
 	var done atomic.Int64
-	workers.Each(len(segments), v.Parallelism, func(i int) {
-		if ctx.Err() != nil {
-			return
-		}
-		var err error
-		findings[i], err = v.checkSegment(ctx, segments[i], sizes)
-		if err != nil {
-			fail(err)
-		}
-		v.Progress("checked %d of %d segments", done.Add(1), len(segments))
-	})
-	return findings, context.Cause(ctx)
+	for i, s := range segments {
+		checking.Go(func() (err error) {
+			findings[i], err = v.checkSegment(ctx, s, sizes)
+			v.Progress("checked %d of %d segments", done.Add(1), len(segments))
+			return err
+		})
+	}
+	return findings, checking.Wait()
 }
 
 func (v *verifier) checkSegment(ctx context.Context, s remotelog.Segment, sizes map[string]int64) ([]Finding, error) {

@@ -11,8 +11,9 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/sync/errgroup"
+
 	"barnabas/internal/base/sorting"
-	"barnabas/internal/base/workers"
 	"barnabas/internal/formats/registryclient"
 	"barnabas/internal/formats/schemas"
 )
@@ -215,20 +216,19 @@ func list[T any, K comparable](ctx context.Context, c *registryclient.Client, pa
 
 // readEach calls read for several items at a time, and stops at the first error.
 func readEach[T, R any](ctx context.Context, items []T, read func(T) (R, error)) ([]R, error) {
-	ctx, fail := context.WithCancelCause(ctx)
-	defer fail(nil)
+	reading, ctx := errgroup.WithContext(ctx)
+	reading.SetLimit(parallelReads)
 	results := make([]R, len(items))
-	workers.Each(len(items), parallelReads, func(i int) {
-		if ctx.Err() != nil {
-			return
-		}
-		result, err := read(items[i])
-		if err != nil {
-			fail(err)
-		}
-		results[i] = result
-	})
-	return results, context.Cause(ctx)
+	for i, item := range items {
+		reading.Go(func() (err error) {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			results[i], err = read(item)
+			return err
+		})
+	}
+	return results, reading.Wait()
 }
 
 // isAbsent reports whether a registry lacks the requested item, or the whole operation.
