@@ -32,6 +32,14 @@ var standbyModelFaults = []fault{
 		testDir: backupDir,
 	},
 	{
+		name:      "records_past_the_point_kept",
+		invariant: standbyDir + " 2",
+		file:      standbyDir + "/history.go",
+		is:        "&& p.next <= saved.End",
+		becomes:   "&& (p.next <= saved.End || PLANTED)",
+		test:      "TestAPartitionContinuesOnlyInItsOwnHistory",
+	},
+	{
 		name:      "changed_history_continued",
 		invariant: standbyDir + " 2",
 		file:      standbyDir + "/history.go",

@@ -1,0 +1,33 @@
+package standby
+
+import (
+	"testing"
+
+	"barnabas/internal/backup/state"
+	"barnabas/internal/protocol/kafka"
+)
+
+func TestAPartitionContinuesOnlyInItsOwnHistory(t *testing.T) {
+	first := []state.Extent{{Copy: 1}}
+	truncated := []state.Extent{{Copy: 1}, {Copy: 2, From: 8}}
+	renewed := []state.Extent{{Copy: 2}, {Copy: 1, From: 8}}
+	for _, c := range []struct {
+		name            string
+		imported, saved []state.Extent
+		next, end       kafka.Offset
+		want            bool
+	}{
+		{name: "the standby is behind", imported: first, saved: first, next: 9, end: 10, want: true},
+		{name: "the standby is at the point's end", imported: first, saved: first, next: 10, end: 10, want: true},
+		{name: "the standby is past the point's end", imported: first, saved: first, next: 11, end: 10},
+		{name: "the log was truncated", imported: first, saved: truncated, next: 9, end: 10},
+		{name: "the copy was renewed", imported: first, saved: renewed, next: 9, end: 10, want: true},
+		{name: "the standby has saved no copy", saved: first, next: 9, end: 10},
+		{name: "the point has no copy", imported: first, next: 9, end: 10},
+	} {
+		p := partition{extents: c.imported, next: c.next}
+		if got := p.continuesIn(state.Partition{Extents: c.saved, End: c.end}); got != c.want {
+			t.Errorf("%s: continues is %t", c.name, got)
+		}
+	}
+}
