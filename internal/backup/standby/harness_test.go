@@ -2,7 +2,10 @@ package standby
 
 import (
 	"fmt"
+	"log/slog"
+	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -11,6 +14,7 @@ import (
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/journal"
 	"barnabas/internal/backup/journal/journaltest"
+	"barnabas/internal/backup/state"
 	"barnabas/internal/base/testrun"
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/clientopt"
@@ -19,6 +23,7 @@ import (
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/remotelog/bucket"
 	"barnabas/internal/testnode"
+	"barnabas/kafkatest"
 )
 
 func TestMain(m *testing.M) {
@@ -40,9 +45,9 @@ func check(t *testing.T, err error) {
 	}
 }
 
-func startCluster(t *testing.T) *inspect.Cluster {
+func startCluster(t *testing.T, options ...kafkatest.Option) *inspect.Cluster {
 	var conn *adminconn.Conn
-	properties := client.Properties{"bootstrap.servers": testnode.Start(t).Addr()}
+	properties := client.Properties{"bootstrap.servers": testnode.Start(t, options...).Addr()}
 	keepConn := client.Option(func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { conn = c } })
 	admin := must(client.NewAdmin(properties, keepConn))
 	t.Cleanup(func() { check(t, admin.Close()) })
@@ -60,10 +65,10 @@ type pair struct {
 	changes int
 }
 
-func startPair(t *testing.T) *pair {
+func startPair(t *testing.T, options ...kafkatest.Option) *pair {
 	p := &pair{t: t, source: journaltest.NewCluster(), store: memstore.New()}
 	p.source.Other.Cluster.Chosen = true
-	p.options = Options{Cluster: startCluster(t), Backup: bucket.New(p.store, bucket.Layout{}), Replicas: 1}
+	p.options = Options{Cluster: startCluster(t, options...), Backup: bucket.New(p.store, bucket.Layout{}), Replicas: 1}
 	p.writer = must(journal.OpenWriter(t.Context(), locationOf(p.options.Backup), journal.WriterOptions{}))
 	t.Cleanup(p.writer.Close)
 	return p
@@ -116,4 +121,58 @@ func (p *pair) wantStandby(want string) {
 	if got := p.describeStandby(); got != want {
 		p.t.Fatalf("the standby has changed from\n%s\nto\n%s", want, got)
 	}
+}
+
+// followWithStatus is follow for a round that ends without an error.
+func (p *pair) followWithStatus() Status {
+	p.t.Helper()
+	f := New(p.options)
+	check(p.t, f.Once(p.t.Context()))
+	return f.Status()
+}
+
+// heldEnd returns the log end of partition 0 of a topic that is still closed.
+func (p *pair) heldEnd(topic string) kafka.Offset {
+	name := kafka.TopicPartition{Topic: topic}
+	held := must(importer.Open(p.t.Context(), p.options.Cluster, []kafka.TopicPartition{name}))
+	defer held.Close()
+	return held.Ends()[name]
+}
+
+func (p *pair) appendBatches(id state.PartitionID, count int) {
+	for range count {
+		p.source.Append(id, journaltest.Plain)
+	}
+}
+
+// backUpAndLose writes a restore point, and removes its packs.
+func (p *pair) backUpAndLose() (putBack func()) {
+	before := p.store.Keys()
+	p.backUp()
+	lost := map[string][]byte{}
+	for _, key := range p.store.Keys() {
+		if strings.Contains(key, "/packs/") && !slices.Contains(before, key) {
+			lost[key], _ = p.store.Object(key)
+			p.store.Remove(key)
+		}
+	}
+	return func() {
+		for key, data := range lost {
+			p.store.Set(key, data)
+		}
+	}
+}
+
+func wantText(t *testing.T, what string, lines []string, text string) {
+	t.Helper()
+	if all := strings.Join(lines, "\n"); !strings.Contains(all, text) || (text == "" && all != "") {
+		t.Errorf("%s: got %q, want %q", what, lines, text)
+	}
+}
+
+// openSession returns a session that is always the writer. A follower must have run before.
+func (p *pair) openSession() *session {
+	s := must(openSession(p.t.Context(), p.options.Cluster, slog.New(slog.DiscardHandler), func() error { return nil }))
+	p.t.Cleanup(s.close)
+	return s
 }

@@ -153,29 +153,36 @@ func (r *round) appendBatches(ctx context.Context, target *importer.Importer, t 
 			return fmt.Errorf("read the backup: %w", err)
 		}
 		for _, run := range runs {
-			if t.damage[run.Partition] != nil {
+			batches, end := upToLastRecord(run.Batches)
+			if t.damage[run.Partition] != nil || len(batches) == 0 {
 				continue
 			}
-			if err := target.Append(ctx, t.partitions[run.Partition].name, run.Batches); err != nil {
+			if err := target.Append(ctx, t.partitions[run.Partition].name, batches); err != nil {
 				return err
 			}
-			t.appended[run.Partition] = endOf(run.Batches)
-			r.imported(len(run.Batches))
+			t.appended[run.Partition] = end
+			r.imported(len(batches))
 		}
 	}
 	return nil
 }
 
-// endOf returns the offset after some batches that the importer has accepted.
-func endOf(batches []byte) (end kafka.Offset) {
-	for {
-		h, err := record.ParseHeader(batches)
-		if err != nil || h.Size > len(batches) {
-			return end
+// upToLastRecord drops the empty batches at the end of some batches, and returns the offset after the others. Those
+// offsets are a gap like any other, so maxCoveredGap applies to them. What cannot be parsed stays, because the importer
+// refuses it.
+func upToLastRecord(batches []byte) (kept []byte, end kafka.Offset) {
+	for size := 0; size < len(batches); {
+		h, err := record.ParseHeader(batches[size:])
+		if err != nil || size+h.Size > len(batches) {
+			return batches, end
 		}
-		end = h.NextOffset()
-		batches = batches[h.Size:]
+		size += h.Size
+		if h.Count != 0 {
+			kept = batches[:size]
+			end = h.NextOffset()
+		}
 	}
+	return kept, end
 }
 
 // coverGaps lets the last batch of each partition cover the markers after it, as in a restore.

@@ -36,6 +36,7 @@ type batch struct {
 	producer    kafka.ProducerID
 	marker      *record.EndTxnMarker
 	value       string
+	isEmpty     bool
 }
 
 // log is a partition. Its slices are replaced or clipped before they change, so clones can share them.
@@ -116,6 +117,12 @@ func (c *Cluster) Append(id state.PartitionID, producer kafka.ProducerID) {
 	c.append(id, batch{first: l.end, last: l.end + 1, producer: producer, value: value})
 }
 
+// AppendEmpty adds a batch without records, as a restore does for unused offsets.
+func (c *Cluster) AppendEmpty(id state.PartitionID, offsets kafka.Offset) {
+	end := c.End(id)
+	c.append(id, batch{first: end, last: end + offsets - 1, isEmpty: true})
+}
+
 // EndTransaction adds a marker.
 func (c *Cluster) EndTransaction(id state.PartitionID, producer kafka.ProducerID, marker record.EndTxnMarker) {
 	end := c.End(id)
@@ -145,6 +152,9 @@ func runOf(r journal.Run, before []batch, b batch) journal.Run {
 }
 
 func (b batch) encode() []byte {
+	if b.isEmpty {
+		return record.AppendEmpty(nil, b.first, b.last, 0)
+	}
 	options := record.BatchOptions{BaseOffset: b.first, LastOffset: b.last, Control: b.marker != nil}
 	if b.producer != Plain {
 		options.Producer = &record.Producer{ID: b.producer}
