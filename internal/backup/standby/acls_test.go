@@ -1,11 +1,14 @@
 package standby
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 
 	"barnabas/client"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/testwait"
+	"barnabas/kafkatest"
 )
 
 func TestOnlyTheSourcesOwnDenialsAreFollowed(t *testing.T) {
@@ -17,4 +20,105 @@ func TestOnlyTheSourcesOwnDenialsAreFollowed(t *testing.T) {
 	if !slices.Equal(missing, []client.ACL{own}) || len(revoked) > 0 {
 		t.Errorf("the standby would get %v, and lose %v", missing, revoked)
 	}
+}
+
+func allowance(resourceType, pattern, name string) client.ACL {
+	return client.ACL{ResourceType: resourceType, ResourceName: name, PatternType: pattern, Principal: "User:bob", Host: "*", Operation: "READ", Permission: "ALLOW"}
+}
+
+func TestTheACLsOfAPromotedTopicAreLeftAlone(t *testing.T) {
+	for _, c := range []struct {
+		acl      client.ACL
+		followed bool
+	}{
+		{acl: allowance("TOPIC", "LITERAL", "orders")},
+		{acl: allowance("TOPIC", "LITERAL", "audit"), followed: true},
+		{acl: allowance("TOPIC", "PREFIXED", "orders"), followed: true},
+		{acl: allowance("GROUP", "LITERAL", "orders"), followed: true},
+	} {
+		saved := newSavedState()
+		saved.promotions[0] = savedPromotion{Parts: []part{{Topics: []string{"orders"}}}}
+		saved.acls[state.ACL(c.acl)] = true
+		atSource := state.Access{ACLs: []state.ACL{state.ACL(c.acl)}}
+		missing, _ := saved.aclChanges(atSource, nil)
+		_, revoked := saved.aclChanges(state.Access{}, []client.ACL{c.acl})
+		if (len(missing) > 0) != c.followed || (len(revoked) > 0) != c.followed {
+			t.Errorf("%v: the standby would get %v, and lose %v", c.acl, missing, revoked)
+		}
+		if missing, revoked := saved.aclChanges(atSource, []client.ACL{c.acl}); len(missing)+len(revoked) > 0 {
+			t.Errorf("%v: an equal standby would get %v, and lose %v", c.acl, missing, revoked)
+		}
+	}
+}
+
+func withAuthorizer() []kafkatest.Option {
+	return []kafkatest.Option{kafkatest.Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"), kafkatest.Config("super.users", "User:ANONYMOUS")}
+}
+
+func (p *pair) wantACLs(want ...client.ACL) {
+	p.t.Helper()
+	p.awaitBroker()
+	got := must(p.options.Cluster.Admin.DescribeACLs(p.t.Context(), client.ACLFilter{}))
+	if len(got) != len(want) || slices.ContainsFunc(want, func(acl client.ACL) bool { return !slices.Contains(got, acl) }) {
+		p.t.Errorf("the ACLs are %v, want %v", got, want)
+	}
+}
+
+func TestOnlyACLsThatAFollowerHasCreatedAreDeleted(t *testing.T) {
+	t.Parallel()
+	p := startPair(t, withAuthorizer()...)
+	p.backUp()
+	p.followWithStatus()
+	own := allowance("TOPIC", "LITERAL", "own")
+	allow := allowance("TOPIC", "LITERAL", "orders")
+	deny := denialOf("audit")
+	check(t, p.options.Cluster.Admin.CreateACLs(t.Context(), own))
+	p.wantACLs(own)
+	follow := func(access state.Access) {
+		p.source.Other.Access = access
+		p.backUp()
+		p.followWithStatus()
+	}
+	follow(state.Access{Authorizer: true, ACLs: []state.ACL{state.ACL(own), state.ACL(allow), state.ACL(deny)}})
+	p.wantACLs(own, allow, deny)
+	follow(state.Access{Authorizer: true, ACLsUnknown: true})
+	p.wantACLs(own, allow, deny)
+	p.options.SkipACLs = true
+	follow(state.Access{Authorizer: true})
+	p.wantACLs(own, allow, deny)
+	p.options.SkipACLs = false
+	p.followWithStatus()
+	p.wantACLs(own)
+}
+
+func TestOnlyQuotasThatAFollowerHasSetAreChanged(t *testing.T) {
+	t.Parallel()
+	p := startPair(t)
+	admin := p.options.Cluster.Admin
+	entity := map[string]*string{"user": new("bob")}
+	wantQuotas := func(want string) {
+		t.Helper()
+		p.awaitBroker()
+		testwait.Equal(t, "the quotas", want, func() string {
+			return fmt.Sprint(must(admin.DescribeClientQuotas(t.Context(), client.QuotaFilter{}))[0].Values)
+		})
+	}
+	check(t, admin.AlterClientQuotas(t.Context(), client.QuotaChange{Entity: entity, Ops: []client.QuotaOp{{Key: "request_percentage", Value: new(1.0)}}}))
+	p.backUp()
+	p.followWithStatus()
+	p.awaitBroker()
+	s := p.openSession()
+	f := New(p.options)
+	follow := func(values map[string]float64) []string {
+		p.source.Other.Access.Quotas = []state.Quota{{Entity: entity, Values: values}}
+		p.backUp()
+		check(t, f.applyNewest(t.Context(), s))
+		return f.Status().Warnings
+	}
+	wantText(t, "warnings", follow(map[string]float64{"request_percentage": 1, "producer_byte_rate": 2}), "")
+	wantQuotas("map[producer_byte_rate:2 request_percentage:1]")
+	wantText(t, "warnings", follow(map[string]float64{"request_percentage": 3, "producer_byte_rate": 4}), "keeps its own request_percentage")
+	wantQuotas("map[producer_byte_rate:4 request_percentage:1]")
+	follow(nil)
+	wantQuotas("map[request_percentage:1]")
 }

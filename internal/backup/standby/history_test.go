@@ -31,3 +31,24 @@ func TestAPartitionContinuesOnlyInItsOwnHistory(t *testing.T) {
 		}
 	}
 }
+
+func TestAPartitionReadsAReplacedCopyUntilItHasPassedTheRenewal(t *testing.T) {
+	first := []state.Extent{{Copy: 1}}
+	renewed := []state.Extent{{Copy: 2}, {Copy: 1, From: 8}}
+	for _, c := range []struct {
+		name            string
+		imported, saved []state.Extent
+		next            kafka.Offset
+		want            bool
+	}{
+		{name: "within the renewed offsets", imported: first, saved: renewed, next: 7, want: true},
+		{name: "at their end", imported: first, saved: renewed, next: 8},
+		{name: "loaded from the renewed copy", imported: renewed, saved: renewed, next: 7},
+		{name: "the point has no copy", imported: first, next: 7},
+	} {
+		p := partition{extents: c.imported, next: c.next}
+		if got := p.readsReplacedCopy(state.Partition{Extents: c.saved}); got != c.want {
+			t.Errorf("%s: got %t", c.name, got)
+		}
+	}
+}
