@@ -200,14 +200,8 @@ func newPromotion(ctx context.Context, o PromotionOptions, saved *savedState) (p
 			p.continues = true
 		}
 	}
-	hasOtherMargin := o.OffsetMargin != nil && *o.OffsetMargin != ptr.Value(p.record.OffsetMargin)
-	marginIsFixed := p.continues && (p.isFinished() || !p.record.Planned)
-	if hasOtherMargin && marginIsFixed {
-		return nil, errors.New("this promotion has begun with another offset margin, or with none, and an open topic cannot get one. " +
-			"Omit --offset-margin, and set the offsets that readers store outside Kafka back to the ends of the promoted topics")
-	}
 	if p.isFinished() {
-		return p, nil
+		return p, p.checkMargin()
 	}
 	if err := p.readBackup(ctx); err != nil {
 		return nil, err
@@ -227,9 +221,18 @@ func newPromotion(ctx context.Context, o PromotionOptions, saved *savedState) (p
 		p.continues = false
 	}
 	if p.continues {
-		return p, nil
+		return p, p.checkMargin()
 	}
 	return p, p.chooseParts()
+}
+
+// checkMargin refuses a request for another margin than that of the promotion which it continues or repeats.
+func (p *promotion) checkMargin() error {
+	if p.OffsetMargin == nil || *p.OffsetMargin == ptr.Value(p.record.OffsetMargin) {
+		return nil
+	}
+	return errors.New("this promotion has begun with another offset margin, or with none, and an open topic cannot get one. " +
+		"Omit --offset-margin, and set the offsets that readers store outside Kafka back to the ends of the promoted topics")
 }
 
 func (p *promotion) isFinished() bool { return !p.record.Finished.IsZero() }
