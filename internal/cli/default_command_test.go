@@ -16,6 +16,9 @@ func TestDefaultCommandChoosesByTheEnvironment(t *testing.T) {
 	if err := os.Mkdir(filepath.Join(formatted, "__cluster_metadata-0"), 0o700); err != nil {
 		t.Fatal(err)
 	}
+	if err := os.WriteFile(filepath.Join(formatted, "__cluster_metadata-0", "00000000000000000000.log"), nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
 	const registry = "SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS=k:1 "
 	const withProxy = "KAFKA_NODE_ID=1 KAFKA_REST_BOOTSTRAP_SERVERS=localhost:9092 "
 	const byDefault = "--auto-format --default-log-dir=EMPTY"
@@ -39,7 +42,7 @@ func TestDefaultCommandChoosesByTheEnvironment(t *testing.T) {
 		{byDefault, withProxy + "KAFKA_LISTENERS=PLAINTEXT://127.0.0.1:9092", "error", "on all interfaces"},
 		{byDefault, withProxy + "KAFKA_LISTENERS=PLAINTEXT://:9092,SASL_PLAINTEXT://:9094", "error", "TLS or SASL"},
 		{byDefault, withProxy + "KAFKA_AUTHORIZER_CLASS_NAME=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "error", "has an authorizer"},
-		{"--auto-format --default-log-dir=FORMATTED", withProxy, "", "settings of an earlier release"},
+		{"--auto-format --default-log-dir=FORMATTED", withProxy, "", "running a node"}, // which asks for a confirmation
 		{"--auto-format --default-log-dir=FORMATTED", withProxy + "BARNABAS_ADOPT_SETTINGS=true", nodeWithProxy, "beside the node"},
 		{"--default-log-dir=EMPTY --auto-format", registry, "", ""},
 		{"", registry, "", ""},

@@ -19,8 +19,6 @@ import (
 func checkEmbeddedProxy(c *config.Broker, env imagevars.Environment) error {
 	listeners := slices.DeleteFunc(slices.Clone(c.Network.Listeners), func(l config.Listener) bool { return l.Controller })
 	switch {
-	case c.Node.KeepsReleased:
-		return errors.New("the node keeps the settings of an earlier release")
 	case c.Authorization.Enabled:
 		return errors.New("the node has an authorizer")
 	case slices.ContainsFunc(listeners, func(l config.Listener) bool { return l.Protocol != kafka.Plaintext }):

@@ -62,12 +62,6 @@ type Node struct {
 	// FromDefaults says that there is no configuration file: a node that may
 	// format its own folder and take the product's defaults.
 	FromDefaults bool
-	// Adopted says that the node's directories, id or quorum come from settings that the
-	// first release ignored. The server then creates AdoptedFile.
-	Adopted bool
-	// KeepsReleased says that the sources were read as the release did that ran on the node's
-	// data. If it is false, the server creates RulesFile.
-	KeepsReleased bool
 	// Unapplied names the settings that are not in effect because of the node's stored data.
 	Unapplied []Warning
 	// MountedFile is the server.properties that was found where another image reads it, or "".

@@ -76,7 +76,7 @@ func (r *reading) addDefaultListeners() {
 		appendItem(s, "listeners", defaultControllerListener(s, controllers[0]))
 		// Kafka's default map has no controller listener if another listener is secured.
 		secured := slices.ContainsFunc(names, func(name string) bool { return name == "SSL" || name == "SASL_SSL" || name == "SASL_PLAINTEXT" })
-		if protocols := r.translator.ProtocolMap(); secured && !named && protocols != "" {
+		if protocols := r.container.ProtocolMap(); secured && !named && protocols != "" {
 			s.SetDefault(protocolMap, protocols)
 		}
 	}

@@ -12,7 +12,7 @@
 // It does not know what a value is for, nor does it watch files. A Broker is
 // immutable and may be shared; With makes a new one. The package starts no
 // goroutine and writes nothing; Load reads the configuration file, the files
-// that config providers and *_FILE variables name, meta.properties (stored.go), and in
+// that config providers and *_FILE variables name, meta.properties (earlier_release.go), and in
 // the image the mount table and the fixed paths of other images (package images). With and
 // Changed read the files that dynamic passwords refer to.
 //
@@ -47,10 +47,8 @@
 //	load.go reading.go          the sources put together; one reading of them
 //	layers.go provider.go       the dynamic layer; config providers in it
 //	defaults.go                 defaults of a node without a file
-//	stored.go                   data of a release that ignored a setting
-//	released.go                 keeping the settings that a release gave a node with data
+//	earlier_release.go          the stop for data of a release that ignored a setting
 //	last_server.go              the signs of which server last ran on the data
-//	first_release.go            the variables that release 0.1 ignored
 //	client_auth.go              a dynamic ssl.client.auth never weakens the file's
 //	review.go                   what Load and With make of each key, for checking another node
 //	dynamic.go                  what a running node may be given

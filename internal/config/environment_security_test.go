@@ -243,18 +243,15 @@ func TestAVariableThatTheImageIgnoredGrantsNoAccess(t *testing.T) {
 	})
 }
 
-func TestANodeOfAReleaseKeepsItsSecuritySettings(t *testing.T) {
-	ssl := bitnamiClients("SSL") + "KAFKA_CFG_SSL_KEYSTORE_LOCATION=/k "
+func TestANodeOfAReleaseConfirmsItsSecuritySettings(t *testing.T) {
+	ssl := bitnamiClients("SSL") + "KAFKA_CFG_SSL_KEYSTORE_LOCATION=/k KAFKA_CFG_SSL_TRUSTSTORE_LOCATION=/t "
 	sasl := bitnamiClients("SASL_PLAINTEXT") + "KAFKA_CLIENT_USERS=a KAFKA_CLIENT_PASSWORDS=hunter2 "
 	for _, c := range []securityCase{
-		{name: "client authentication", environ: ssl + "KAFKA_CFG_SSL_TRUSTSTORE_LOCATION=/t",
-			want: []string{"OUT ssl.client.auth="}, warnings: []string{"listener.name.out.ssl.client.auth: is not applied"}},
-		{name: "until it adopts", environ: ssl + "KAFKA_CFG_SSL_TRUSTSTORE_LOCATION=/t BARNABAS_ADOPT_SETTINGS=true", want: []string{"OUT ssl.client.auth=required"}},
-		{name: "a refusal", environ: ssl, want: []string{"OUT ssl.client.auth="}, warnings: []string{"need a trust store"}},
-		{name: "mechanisms", environ: sasl, want: []string{"OUT sasl.enabled.mechanisms=PLAIN"}, warnings: []string{"sasl.enabled.mechanisms: is not applied"}},
+		{name: "client authentication", environ: ssl, refusal: "listener.name.out.ssl.client.auth (default of Bitnami's image)"},
+		{name: "confirmed", environ: ssl + "BARNABAS_ADOPT_SETTINGS=true", want: []string{"OUT ssl.client.auth=required"}},
+		{name: "mechanisms", environ: sasl, refusal: "sasl.enabled.mechanisms ("},
 		{name: "a mounted JAAS file", environ: sasl + "KAFKA_CFG_SASL_ENABLED_MECHANISMS=PLAIN", files: "/opt/bitnami/kafka/config/kafka_jaas.conf",
-			want: []string{"OUT/PLAIN sasl.jaas.config=plain user_a=hunter2;"}, warnings: []string{"barnabas.jaas.file: is not applied", "plain.sasl.jaas.config: would not apply"}},
-		{name: "no difference", environ: sasl + "KAFKA_CFG_SASL_ENABLED_MECHANISMS=PLAIN,SCRAM-SHA-512", want: []string{"OUT/PLAIN sasl.jaas.config=plain user_a=hunter2;"}},
+			refusal: "barnabas.jaas.file ("},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			o := c.options(t)

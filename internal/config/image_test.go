@@ -4,14 +4,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
-
-	"golang.org/x/sys/unix"
-
-	"barnabas/internal/base/vfs"
-	"barnabas/internal/storage/logdir"
 )
 
 // What the other images and the scripts of barnabas-shell use.
@@ -283,26 +277,6 @@ func TestListenerOfConfluentLocal(t *testing.T) {
 	b.expect("KAFKA_LISTENERS=PLAINTEXT_HOST://:1,EXTERNAL://:2", "error:", "No security protocol defined for listener EXTERNAL")
 }
 
-// In a directory that the settings name, only the seal tells a release's data from Apache Kafka's.
-func TestSealIdentifiesARelease(t *testing.T) {
-	b := newBox(t)
-	b.storeKafka("/named")
-	environ := []string{"KAFKA_LOG_DIRS=ROOT/named", `KAFKA_BROKER_RACK=a\\b`}
-	if c, _, err := b.load(environ...); err != nil || c.Node.Rack != `a\b` {
-		t.Errorf("after Apache Kafka: %+v, %v", c, err)
-	}
-	state := b.path("/named/__cluster_metadata-0/quorum-state")
-	if err := logdir.WriteSealed(vfs.NewOS(nil), state, []byte("{}")); err != nil {
-		t.Fatal(err)
-	}
-	if n, _ := unix.Listxattr(state, nil); n <= 0 {
-		t.Skip("the temporary directory has no extended attributes")
-	}
-	if c, _, err := b.load(environ...); err != nil || c.Node.Rack != `a\\b` {
-		t.Errorf("after a release: %+v, %v", c, err)
-	}
-}
-
 func TestBitnamiReplication(t *testing.T) {
 	for environ, want := range map[string]string{
 		"KAFKA_CFG_PROCESS_ROLES=broker KAFKA_CFG_CONTROLLER_QUORUM_VOTERS=0@a:9093": "1",
@@ -315,54 +289,6 @@ func TestBitnamiReplication(t *testing.T) {
 			t.Errorf("%s: %v, %v, want %s", environ, warnings, err, want)
 		}
 	}
-}
-
-func TestReleasedNodeKeepsItsSettings(t *testing.T) {
-	const kept = "1 [PLAINTEXT://:9092 CONTROLLER://127.0.0.1:9093] PLAINTEXT [/data]"
-	released := func() box {
-		b := newBox(t)
-		store(t, b.path("/data"), "1", "released")
-		return b
-	}
-	b := released()
-	b.expect("", kept+" []")
-	b.expect("KAFKA_ZOOKEEPER_CONNECT=a:1,b:1", kept, "would be refused on a new node")
-	c, _, err := b.load(`KAFKA_BROKER_RACK=secret\\b`)
-	if err != nil || c.Node.Rack != `secret\\b` || !c.Node.KeepsReleased || len(c.Node.Unapplied) != 1 || strings.Contains(c.Node.Unapplied[0].String(), "secret") {
-		t.Errorf("%+v, %v", c, err)
-	}
-	c, _, err = b.load(`KAFKA_BROKER_RACK=a\\b`, "BARNABAS_ADOPT_SETTINGS=true")
-	if err != nil || c.Node.Rack != `a\b` || c.Node.KeepsReleased || len(c.Node.Unapplied) > 0 {
-		t.Errorf("adopted: %+v, %v", c, err)
-	}
-	b.write("/data/"+RulesFile, "")
-	if c, _, err := b.load(`KAFKA_BROKER_RACK=a\\b`); err != nil || c.Node.Rack != `a\b` {
-		t.Errorf("marked: %+v, %v", c, err)
-	}
-
-	b = released()
-	b.storeKafka(confluentLogDir)
-	b.expect("", kept, "several default directories hold data")
-
-	b = released()
-	b.write(apacheMountedFile, mountedFile)
-	b.expect("", kept, apacheMountedFile+":5: listeners: is not applied")
-	c, _, _ = b.load()
-	if !slices.ContainsFunc(c.Node.Unapplied, func(w Warning) bool { return w.Key == "log.dirs" }) {
-		t.Errorf("log.dirs is not named: %v", c.Node.Unapplied)
-	}
-
-	// Adopting never leaves the data behind.
-	b = newBox(t)
-	store(t, b.path("/data"), "7", "released")
-	b.write(apacheMountedFile, mountedFile)
-	b.expect("KAFKA_NODE_ID=7 BARNABAS_ADOPT_SETTINGS=true KAFKA_LOG_DIRS=ROOT/data", "7 [PLAINTEXT://:7000", "[/data] []")
-	b.expect("KAFKA_CFG_NODE_ID=7 BARNABAS_ADOPT_SETTINGS=true", "error: /data holds the data of node 7")
-
-	// Apache Kafka's data is not a release's, also where the file puts it into /data.
-	b = released()
-	b.write(apacheMountedFile, strings.NewReplacer("ROOT/named", "ROOT/data", "node.id=7", "node.id=1", "=7@", "=1@").Replace(mountedFile))
-	b.expect("", "1 [PLAINTEXT://:7000 CONTROLLER://:9093] PLAINTEXT [/data] []")
 }
 
 func TestVariablesOfDebeziumsImage(t *testing.T) {

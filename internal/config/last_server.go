@@ -13,20 +13,20 @@ import (
 // Apache Kafka and Barnabas write the same formats. These functions read the few signs of which of
 // them last ran on a metadata log directory.
 
-// ranRelease reports whether Barnabas 0.1 or 0.2, and not Apache Kafka, last ran on the data that
-// the released reading points to. Without a sign in the files, the evidence is a default directory
-// that only Barnabas would have used.
-func ranRelease(released, current *reading) bool {
-	dir := released.set.Placement().MetadataDir
-	switch {
-	case source.Exists(filepath.Join(dir, RulesFile)), hasPreallocatedIndex(dir):
+// ranEarlierRelease reports whether the last server on a metadata log directory may have had the
+// settings of Barnabas 0.1 or 0.2. Data without a sign of any server counts, because 0.1 left none.
+func ranEarlierRelease(dir string) bool {
+	if source.Exists(filepath.Join(dir, RulesFile)) || !hasSegment(dir) || hasPreallocatedIndex(dir) {
 		return false
-	case isSealed(dir):
-		return true
-	case source.Exists(filepath.Join(dir, "bootstrap.checkpoint")):
-		return false // only Apache Kafka writes it
 	}
-	return !source.SameDir(dir, current.namedDir) && (released.namedDir == "" || source.SameDir(dir, released.options.DefaultLogDir))
+	// Only Apache Kafka writes bootstrap.checkpoint, but it stays when Barnabas takes over.
+	return isSealed(dir) || !source.Exists(filepath.Join(dir, "bootstrap.checkpoint"))
+}
+
+// hasSegment reports whether any server has run on the directory. Formatting creates no segment.
+func hasSegment(dir string) bool {
+	entries, _ := os.ReadDir(filepath.Join(dir, "__cluster_metadata-0")) // the node reports an error
+	return slices.ContainsFunc(entries, func(e os.DirEntry) bool { return filepath.Ext(e.Name()) == ".log" })
 }
 
 // hasPreallocatedIndex reports whether the last index of the metadata log has the size that Apache

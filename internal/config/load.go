@@ -50,33 +50,29 @@ func Load(o Options) (*Broker, []Warning, error) {
 	return load(o, file, set)
 }
 
-// load is Load for a file that was read into set, which it changes.
+// load is Load for a file that was read into set.
 func load(o Options, file []byte, set settings) (*Broker, []Warning, error) {
-	current, container := newCurrentReading(o, maps.Clone(set))
-	released := newReleasedReading(o, set)
-	current.read(file)
-	released.read(file)
-	r := chooseReading(current, released, file)
+	r := newReading(o, maps.Clone(set))
+	b, err := r.read()
+	if err == nil {
+		err = r.checkEarlierReleases(o, set, file)
+	}
 	warnings := slices.Concat(r.Unapplied, r.Warnings)
 	if o.Tool {
 		warnings = r.Unapplied
 	}
-	if r.err != nil {
-		return nil, warnings, r.err
+	if err != nil {
+		return nil, warnings, err
 	}
-	node := &r.broker.Node
+	node := &b.Node
 	node.FromDefaults = o.File == ""
-	node.Adopted = r.adopted
-	node.KeepsReleased = r == released
 	node.Unapplied = r.Unapplied
 	node.MountedFile = r.mounted
-	if r == current {
-		node.SCRAMUsers = container.SCRAMUsers()
-		if o.ClusterID == "" && len(r.broker.Quorum.Voters) > 0 {
-			node.DefaultClusterID = container.DefaultClusterID(append([]string{node.MetadataLogDir}, node.LogDirs...))
-		}
+	node.SCRAMUsers = r.container.SCRAMUsers()
+	if o.ClusterID == "" && len(b.Quorum.Voters) > 0 {
+		node.DefaultClusterID = r.container.DefaultClusterID(append([]string{node.MetadataLogDir}, node.LogDirs...))
 	}
-	return r.broker, warnings, nil
+	return b, warnings, nil
 }
 
 // buildFor builds the node's configuration from complete settings.

@@ -67,7 +67,7 @@ func ReadFile(name string) (*File, error) {
 func (f *File) Load(environ, without []string) (*Broker, []Warning, []Refusal) {
 	set := maps.Clone(f.set)
 	maps.DeleteFunc(set, func(key string, _ source.Setting) bool { return slices.Contains(without, key) })
-	b, warnings, err := load(Options{File: f.name, Environ: environ}, f.data, maps.Clone(set))
+	b, warnings, err := load(Options{File: f.name, Environ: environ}, f.data, set)
 	if err == nil {
 		return b, warnings, nil
 	}
@@ -86,6 +86,16 @@ func (f *File) Load(environ, without []string) (*Broker, []Warning, []Refusal) {
 		}
 	}
 	return nil, warnings, refusals
+}
+
+// distinct returns the first warning for each key and origin.
+func distinct(warnings []Warning) (out []Warning) {
+	for _, w := range warnings {
+		if !slices.ContainsFunc(out, func(o Warning) bool { return o.Key == w.Key && o.Origin == w.Origin }) {
+			out = append(out, w)
+		}
+	}
+	return out
 }
 
 // NodeKey returns the key of a node that a name sets, with or without the prefix of a listener

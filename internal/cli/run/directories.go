@@ -59,20 +59,25 @@ func unusable(dir string, err error) error {
 	return fmt.Errorf("log directory %s, which holds the metadata log, cannot be used: %w", dir, err)
 }
 
-// markRules creates config.RulesFile, unless the node keeps the settings of 0.1 or 0.2. It must
-// precede the node's first write: the next start would take unmarked data for theirs.
+// markRules creates config.RulesFile and config.AdoptedFile. It must precede the node's first write:
+// the next start would take unmarked data for that of release 0.1 or 0.2.
 func markRules(o node.Options) error {
 	fsys := vfs.NewOS(nil)
 	dir := o.Config.Node.MetadataLogDir
-	path := filepath.Join(dir, config.RulesFile)
-	if there, _ := vfs.Exists(fsys, path); there || o.Config.Node.KeepsReleased {
-		return nil
-	}
 	if formatted, _ := vfs.Exists(fsys, filepath.Join(dir, "meta.properties")); !formatted && !o.AutoFormat {
 		return nil // the node reports it
 	}
-	if err := metalog.MakeDir(fsys, dir); err != nil {
-		return err
+	for _, name := range []string{config.AdoptedFile, config.RulesFile} {
+		path := filepath.Join(dir, name)
+		if there, _ := vfs.Exists(fsys, path); there {
+			continue
+		}
+		if err := metalog.MakeDir(fsys, dir); err != nil {
+			return err
+		}
+		if err := vfs.WriteFileAtomic(fsys, path, nil); err != nil {
+			return err
+		}
 	}
-	return vfs.WriteFileAtomic(fsys, path, nil)
+	return nil
 }

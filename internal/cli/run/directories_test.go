@@ -15,20 +15,21 @@ import (
 
 func TestRulesAreMarkedBeforeTheFirstStart(t *testing.T) {
 	for _, c := range []struct {
-		name                        string
-		autoFormat, released, wants bool
+		name              string
+		autoFormat, wants bool
 	}{
-		{"a new node", true, false, true},
-		{"a node that keeps a release's settings", true, true, false},
-		{"a directory that will be refused", false, false, false},
+		{"a new node", true, true},
+		{"a directory that will be refused", false, false},
 	} {
 		dir := filepath.Join(t.TempDir(), "data")
-		o := node.Options{AutoFormat: c.autoFormat, Config: &config.Broker{Node: config.Node{MetadataLogDir: dir, KeepsReleased: c.released}}}
+		o := node.Options{AutoFormat: c.autoFormat, Config: &config.Broker{Node: config.Node{MetadataLogDir: dir}}}
 		if err := markRules(o); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := os.Stat(filepath.Join(dir, config.RulesFile)); (err == nil) != c.wants {
-			t.Errorf("%s: %v", c.name, err)
+		for _, name := range []string{config.RulesFile, config.AdoptedFile} {
+			if _, err := os.Stat(filepath.Join(dir, name)); (err == nil) != c.wants {
+				t.Errorf("%s: %s: %v", c.name, name, err)
+			}
 		}
 	}
 }

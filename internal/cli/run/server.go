@@ -7,12 +7,10 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"time"
 
-	"barnabas/internal/base/vfs"
 	"barnabas/internal/cli/health"
 	"barnabas/internal/config"
 	"barnabas/internal/config/images"
@@ -85,9 +83,6 @@ func run(ctx context.Context, a arguments, beside *Service, stdout, stderr io.Wr
 	if o.Cluster.ID != "" && o.Cluster.ID != n.ClusterID() {
 		notices.Warn("the given cluster id is not applied: the log directories are formatted for another cluster, and the node keeps that id", "formatted", n.ClusterID(), "given", o.Cluster.ID)
 	}
-	if err := markAdopted(c); err != nil {
-		notices.Warn("cannot record which log directories are in use", "error", err)
-	}
 	tell := func(state string) {
 		if err := notify(os.Environ(), state); err != nil {
 			log.Warn("cannot notify the service manager", "state", state, "error", err)
@@ -157,18 +152,6 @@ func configure(a arguments, environ []string, log *slog.Logger) (o node.Options,
 	}
 	o.AutoFormat = (a.autoFormat || o.Config.Node.FromDefaults) && !formatting.Skip
 	return o, nil
-}
-
-// markAdopted creates config.AdoptedFile if the configuration asks for it.
-func markAdopted(c *config.Broker) error {
-	if !c.Node.Adopted {
-		return nil
-	}
-	fsys, path := vfs.NewOS(nil), filepath.Join(c.Node.MetadataLogDir, config.AdoptedFile)
-	if there, err := vfs.Exists(fsys, path); there || err != nil {
-		return err
-	}
-	return vfs.WriteFileAtomic(fsys, path, nil)
 }
 
 // stopTimeout bounds a clean stop; a controlled shutdown may take long where other

@@ -41,7 +41,7 @@ func metricRules() []metricRule {
 		{"barnabas_metadata_damaged_files", Critical, "Damaged files of the metadata log that are not repaired yet", "The node's log names them. Keep the other voters running, and check its disk."},
 		{"barnabas_quorum_recovering", Warning, "Voters that lost metadata and cannot vote yet", "It votes again when it has caught up and reached the other voters. Keep all of them running."},
 		{"barnabas_setting_unapplied", Warning, "Settings that are not in effect, because the node keeps what an earlier start gave it",
-			`The warnings at the top of the node's log name each, with the remedy. See barnabas manual operate/containers#nodes-with-data-of-an-earlier-release.`},
+			`The warnings at the top of the node's log name each, with the remedy. See barnabas manual operate/containers#the-data-directory.`},
 		{"barnabas_replica_acknowledged_records_lost_total", Note, "Records that were acknowledged with acks=1 and lost in an election since its start",
 			"The node's log names their offsets, and the files that keep them for a day. Producers with acks=all lose none. See barnabas manual operate/truncated-records."},
 		{"barnabas_log_repairs_total", Note, "Damaged files of partitions that were repaired since its start", "Nothing is lost, but check the disk with SMART and dmesg."},

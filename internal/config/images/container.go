@@ -24,7 +24,8 @@ type image interface {
 	clusterID() string
 }
 
-// Container translates by the rules of this release. Detect must be called first.
+// Container turns variables and mounts into settings. Its caller runs Detect, ReadVariables, Complete,
+// AddQuorum and Secure in this order.
 type Container struct {
 	translation
 	fileSystem
@@ -48,9 +49,10 @@ type Container struct {
 	scramUsers []SCRAMUser // set by Secure
 }
 
-// NewContainer returns the translator of this release.
+// NewContainer returns a translator that assumes Apache's image until Detect has run.
 func NewContainer(in Input) *Container {
 	c := &Container{translation: newTranslation(in), file: in.File, hasCommand: in.DefaultLogDir != "" && in.File == ""}
+	c.image = apache{c}
 	if in.Root == "" && in.DefaultLogDir == imageLogDir {
 		in.Root = "/"
 	}
@@ -67,7 +69,6 @@ func (c *Container) Detect() (mounted string, err error) {
 		mounted, err = c.readMountedFile()
 	}
 	c.file = cmp.Or(mounted, c.file)
-	c.image = apache{c}
 	if c.fileOnly || (mounted == "" && slices.ContainsFunc(c.env, isOnlyBitnamis)) {
 		c.image = bitnami{c}
 	}
@@ -95,7 +96,7 @@ func (c *Container) ReadVariables() error {
 				c.reportSpecial(v)
 			}
 		default:
-			if err := c.readVariable(v, key, c.propertyValue); err != nil {
+			if err := c.readVariable(v, key); err != nil {
 				return err
 			}
 		}

@@ -1,9 +1,7 @@
 // Package images turns the variables and mounts of a container into a node's settings, so that a
 // definition for the image of Apache, Confluent, Bitnami or Debezium gives the same node here.
 //
-// Container has the rules of this release. It detects the image once, and calls that image's
-// translator. Released has the rules of release 0.2; package config runs both, and chooses by the
-// node's data. A new default or file belongs in Container, and so cannot change what Released gives.
+// Container detects the image once, and calls that image's translator.
 //
 // The package knows no key's type, and writes no file. A translator is used once, by one goroutine.
 // Messages name variables and never quote a value that may be a secret.
@@ -12,8 +10,8 @@
 //
 //	variables.go variable_value.go  the environment; the properties syntax in a value
 //	translation.go unsupported.go   the rules that all translators share; variables without effect
-//	container.go                    detection, and the steps of this release
-//	released.go                     the translator of releases 0.1 and 0.2
+//	container.go                    detection, and the steps of a translation
+//	earlier_release.go              the variables that releases 0.1 and 0.2 ignored or misread
 //	apache.go                       the translator for the images of Apache and Confluent
 //	apache_secrets.go               their stores and passwords
 //	apache_voter.go                 the quorum of data that a single static voter wrote

@@ -28,7 +28,7 @@ func (c *Container) logDirs() []string {
 // holds data, else to the one on a volume, else to that of the command. It fails if several hold data.
 func (c *Container) chooseLogDir() error {
 	if c.root == "" {
-		c.addDefaultLogDir()
+		c.AddDefaultLogDir()
 		return nil
 	}
 	if c.set.Has("log.dirs") || c.set.Has("log.dir") {

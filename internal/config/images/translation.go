@@ -25,12 +25,14 @@ type Input struct {
 	IsKey, IsKnown func(name string) bool
 }
 
-// translation has the rules that all images and releases share.
+// translation has the rules that all images share.
 type translation struct {
 	in    Input
 	env   environment
 	set   source.Settings
 	notes *source.Notes
+
+	literal bool // see TakeLiterally
 }
 
 func newTranslation(in Input) translation {
@@ -57,9 +59,8 @@ func (t *translation) fileKeyOf(v variable) (key string, ok bool) {
 	return key, ok && v.prefix() == bitnamiPrefix && t.in.IsKey(key)
 }
 
-// readVariable sets the key of a variable, or reports why the variable has no effect. decode gives
-// the value of a variable with the prefix of another image.
-func (t *translation) readVariable(v variable, key string, decode func(variable) (string, error)) (err error) {
+// readVariable sets the key of a variable, or reports why the variable has no effect.
+func (t *translation) readVariable(v variable, key string) (err error) {
 	fileKey, inFile := t.fileKeyOf(v)
 	if inFile {
 		key = fileKey
@@ -71,7 +72,7 @@ func (t *translation) readVariable(v variable, key string, decode func(variable)
 		// The images treat these as not set.
 	case t.in.IsKnown(key):
 		if !inFile && v.prefix() != ownPrefix {
-			v.value, err = decode(v)
+			v.value, err = t.propertyValue(v)
 		}
 		if err == nil {
 			t.set.Replace(key, v.setting(), t.notes)
@@ -135,8 +136,8 @@ func (t *translation) readOptions(text string) bool {
 	return read > 0
 }
 
-// addDefaultLogDir applies the default log directory of the command.
-func (t *translation) addDefaultLogDir() {
+// AddDefaultLogDir applies the default log directory of the command.
+func (t *translation) AddDefaultLogDir() {
 	if t.in.DefaultLogDir != "" && !t.set.Has("log.dir") {
 		t.set.SetDefault("log.dirs", t.in.DefaultLogDir)
 	}

@@ -10,7 +10,7 @@ import (
 // where the images write it. A line break without a backslash stays in the value; in the images it
 // would cut the value short. Errors do not quote the value, which may be a secret.
 func (t *translation) propertyValue(v variable) (string, error) {
-	if !strings.ContainsAny(v.value, "\\\r\n") {
+	if t.literal || !strings.ContainsAny(v.value, "\\\r\n") {
 		return v.value, nil
 	}
 	text := strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(v.value)

@@ -95,9 +95,6 @@ func parseEnvironment(environ []string) environment {
 	return out
 }
 
-// Lookup returns the trimmed value of a variable, or "".
-func Lookup(environ []string, name string) string { return parseEnvironment(environ).text(name) }
-
 // lookup returns the last variable with that name. Its value is trimmed, and empty if there is none.
 func (e environment) lookup(name string) variable {
 	found := variable{name: name}
