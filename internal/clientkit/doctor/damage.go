@@ -9,10 +9,7 @@ import (
 	"barnabas/internal/base/sorting"
 )
 
-const (
-	damagedMetric       = "barnabas_log_damaged_partitions"
-	damagedOffsetMetric = "barnabas_log_damaged_last_offset"
-)
+const damagedOffsetMetric = "barnabas_log_damaged_last_offset"
 
 // judgeDamage reports the damaged replicas of a node, apart by whether a copy can exist.
 func (e *exam) judgeDamage(id int32, samples map[string][]sample) {
@@ -40,9 +37,5 @@ func (e *exam) judgeDamage(id int32, samples map[string][]sample) {
 	sorting.Sort(others)
 	e.addList(Critical, sole, fmt.Sprintf("Node %d: Partitions with damaged records and no other replica to repair them from", id),
 		`Consumers fail at the damage. The node's ERROR "found damaged records" names the segment. To recover, `+giveUp)
-	unrepaired := fmt.Sprintf("Node %d: Replicas with damaged records that are not repaired yet", id)
-	e.addList(Critical, others, unrepaired, replicated)
-	if count := samples[damagedMetric]; len(sole)+len(others) == 0 && len(count) == 1 && count[0].value > 0 {
-		e.add(Critical, fmt.Sprintf("%s: %.0f.", unrepaired, count[0].value), replicated) // an older node does not name them
-	}
+	e.addList(Critical, others, fmt.Sprintf("Node %d: Replicas with damaged records that are not repaired yet", id), replicated)
 }

@@ -104,20 +104,15 @@ func TestLostOffsetsAreALowerBound(t *testing.T) {
 }
 
 func TestDamagedPartitionsAreNamed(t *testing.T) {
-	const count = damagedMetric + " 2\n"
-	for text, want := range map[string][]string{
-		count: {"not repaired yet: 2."},
-		count + damagedOffsetMetric + `{partition="0",topic="one"} 0` + "\n" + damagedOffsetMetric + `{partition="0",topic="two"} 1.2345678e+07`: {
-			"no other replica to repair them from: 1. [one-0 (the last damaged offset is 0)]", "not repaired yet: 1. [two-0 (the last damaged offset is 12345678)]"},
-	} {
-		samples, err := parseMetrics(strings.NewReader(text))
-		must(t, err)
-		e := &exam{state: brokersInRacks("", "")}
-		e.state.Partitions = []balance.Partition{{TopicPartition: client.TopicPartition{Topic: "one"}, Replicas: []int32{1}},
-			{TopicPartition: client.TopicPartition{Topic: "two"}, Replicas: []int32{1, 2}}}
-		e.judgeMetrics(1, samples, time.Unix(0, 0))
-		expectFindings(t, e, want...)
-	}
+	const text = damagedOffsetMetric + `{partition="0",topic="one"} 0` + "\n" + damagedOffsetMetric + `{partition="0",topic="two"} 1.2345678e+07`
+	samples, err := parseMetrics(strings.NewReader(text))
+	must(t, err)
+	e := &exam{state: brokersInRacks("", "")}
+	e.state.Partitions = []balance.Partition{{TopicPartition: client.TopicPartition{Topic: "one"}, Replicas: []int32{1}},
+		{TopicPartition: client.TopicPartition{Topic: "two"}, Replicas: []int32{1, 2}}}
+	e.judgeMetrics(1, samples, time.Unix(0, 0))
+	expectFindings(t, e, "no other replica to repair them from: 1. [one-0 (the last damaged offset is 0)]",
+		"not repaired yet: 1. [two-0 (the last damaged offset is 12345678)]")
 }
 
 func TestReplicasThatAreNotInSyncAreExplained(t *testing.T) {
@@ -132,7 +127,7 @@ func FuzzParseMetrics(f *testing.F) {
 	f.Add(nodeInfoMetric + `{node_id="1"} 1`)
 	f.Fuzz(func(t *testing.T, text string) {
 		samples, _ := parseMetrics(strings.NewReader(text)) // a long line is an error
-		if len(samples) != len(metricRules())+10 {
+		if len(samples) != len(metricRules())+9 {
 			t.Errorf("%d names are kept", len(samples))
 		}
 	})

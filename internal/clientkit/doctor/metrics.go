@@ -258,7 +258,7 @@ const nodeInfoMetric = "barnabas_node_info"
 
 // parseMetrics keeps the samples of Prometheus's text format that a check uses.
 func parseMetrics(text io.Reader) (map[string][]sample, error) {
-	samples := map[string][]sample{nodeInfoMetric: nil, certificateMetric: nil, damagedMetric: nil, damagedOffsetMetric: nil, strayMetric: nil, uploadLagMetric: nil,
+	samples := map[string][]sample{nodeInfoMetric: nil, certificateMetric: nil, damagedOffsetMetric: nil, strayMetric: nil, uploadLagMetric: nil,
 		unuploadedMetric: nil, unuploadedAgeMetric: nil, topicUnuploadedAgeMetric: nil, descriptorLimitMetric: nil}
 	for _, rule := range metricRules() {
 		samples[rule.name] = nil

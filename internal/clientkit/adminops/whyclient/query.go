@@ -154,8 +154,6 @@ func (q Query) ask(ctx context.Context, access Access, address string) (*adminRe
 		r.page = body
 	case resp.StatusCode != http.StatusOK && len(body) > 0 && resp.Header.Get("Cache-Control") == "no-store": // not the server's own 404
 		r.refusal = strings.TrimSpace(string(body))
-	case resp.StatusCode == http.StatusNotFound && q == stuckQuery:
-		return nil, fmt.Errorf("the server at %s has no page %s; it may be an earlier release", address, target.Path)
 	default:
 		return nil, fmt.Errorf("the server at %s is not the admin listener of a Barnabas node (see barnabas.admin.listener%s)", address, access.advise(", or name another with %s"))
 	}
