@@ -63,7 +63,7 @@ func (n *shared) newChannel(connections, queueLimit int) *peer.ControllerChannel
 }
 
 // newHeartbeatChannel returns the channel of a broker's heartbeats. Its client id shows the
-// controller that this broker serves share groups and streams groups (decision 0011), and takes part in handovers.
+// controller that this broker takes part in handovers.
 // It also says whether the broker has taken writes with acks=1.
 func (n *shared) newHeartbeatChannel(hasLeaderAcks func() bool) *peer.ControllerChannel {
 	o := n.peers

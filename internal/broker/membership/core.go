@@ -172,8 +172,8 @@ func (c *core) registration() kmsg.Request {
 	return &r
 }
 
-// features returns the features in order of name. Controllers recognize the releases that destroy
-// tiered topics by another order (docs/design/mixed-clusters.md).
+// features returns the features in order of name. Controllers refuse release 0.2, which they
+// recognize by another order (decision 0011).
 func (c *core) features() []kmsg.BrokerRegistrationRequestFeature {
 	out := slices.Clone(c.o.Features)
 	if c.o.Tiering {

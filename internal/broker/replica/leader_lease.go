@@ -29,7 +29,7 @@ import (
 //     one or two voters.
 //   - A leader to which no controller has responded for 0.9 s sends the other brokers Metadata with the client id
 //     barnabas-outage-check, five times a second while it takes writes with acks=1. A broker without a controller
-//     responds with the controller id -1. Brokers of 0.4 and Apache Kafka always name a controller.
+//     responds with the controller id -1. Brokers of Apache Kafka always name a controller.
 //
 // A follower counts as stopped, and needs no lease, when its fetch connection has closed and its address refuses
 // new ones. So the last of three combined nodes keeps taking writes after the others are killed, as long as their

@@ -22,10 +22,10 @@ var controllerFaults = []fault{
 	{
 		name:      "old_release_registers",
 		invariant: controllerDir + " 9",
-		file:      controllerDir + "/tiered_brokers.go",
-		is:        "if !isOldRelease(req) {",
-		becomes:   "if !isOldRelease(req) || PLANTED {",
-		test:      "TestOldReleaseCannotRegister.*",
+		file:      controllerDir + "/broker_register.go",
+		is:        "if hasOldOrder && ",
+		becomes:   "if hasOldOrder && !PLANTED && ",
+		test:      "TestOldReleaseCannotRegister",
 	},
 	{
 		name:      "fenced_broker_does_not_block_tiering",

@@ -33,8 +33,6 @@ type active struct {
 	colliding map[string]map[string]bool
 	// apacheBrokers has the epochs of the brokers whose heartbeats came from Apache Kafka.
 	apacheBrokers map[kafka.BrokerID]kafka.BrokerEpoch
-	// servingGroups has the epochs of the brokers that are known to serve share groups and streams groups.
-	servingGroups map[kafka.BrokerID]kafka.BrokerEpoch
 	// rejected holds the senders whose stale epoch was logged.
 	rejected map[heartbeat.Session]bool
 
@@ -63,7 +61,7 @@ func newActive(c *Controller, l Leadership, now time.Time) *active {
 		version: l.Committed.Features.MetadataVersion,
 		brokers: heartbeat.NewBrokers(), registered: map[kafka.BrokerID]kafka.Offset{},
 		colliding: map[string]map[string]bool{}, lastWrite: now, lostDisks: map[partitionID]lostDisks{},
-		apacheBrokers: map[kafka.BrokerID]kafka.BrokerEpoch{}, servingGroups: map[kafka.BrokerID]kafka.BrokerEpoch{},
+		apacheBrokers: map[kafka.BrokerID]kafka.BrokerEpoch{},
 		stalls: map[kafka.BrokerID]stall{}, leases: newLeases(),
 	}
 	for id, b := range immut.All(a.image.Cluster.Brokers) {
@@ -99,7 +97,6 @@ func (a *active) took(img *image.Image, records []metarec.Message, last kafka.Of
 			a.brokers.Remove(m.BrokerID)
 			delete(a.registered, m.BrokerID)
 			delete(a.apacheBrokers, m.BrokerID)
-			delete(a.servingGroups, m.BrokerID)
 			a.leases.forget(m.BrokerID)
 		case *metarec.PartitionChangeRecord:
 			a.counters.countElection(before, m)

@@ -43,7 +43,6 @@ func (c *Controller) BrokerHeartbeat(ctx Context, req *kmsg.BrokerHeartbeatReque
 			d, refused := a.heartbeat(req, answer)
 			if refused == nil {
 				a.noteClient(&ctx, session)
-				a.noteGroupSupport(&ctx, session)
 				a.leases.noteHeartbeat(&ctx, session, kafka.Offset(req.CurrentMetadataOffset))
 			}
 			d.answer = func() { done(answer) }

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"barnabas/internal/base/immut"
@@ -34,6 +35,9 @@ func (c *Controller) RegisterBroker(ctx Context, req *kmsg.BrokerRegistrationReq
 	c.submit(operation{
 		name: "register broker",
 		decide: func(a *active) (decision, *refusal) {
+			if refused := checkRelease(&ctx, req); refused != nil {
+				return decision{}, refused
+			}
 			record, refused := a.register(req, reg)
 			if refused != nil {
 				return decision{}, refused
@@ -70,6 +74,19 @@ type refusedRegistration struct {
 	code        kafka.ErrorCode
 }
 
+// checkRelease refuses a broker of release 0.2; 0.1 could not join a cluster. Such a broker destroys tiered topics,
+// and claims to serve share groups and streams groups. Its features are those of Apache Kafka 4.4, so the client id
+// tells it from Apache Kafka, and their order from later releases, which sort them by name.
+func checkRelease(ctx *Context, req *kmsg.BrokerRegistrationRequest) *refusal {
+	order := []string{"metadata.version", "kraft.version", "transaction.version", "group.version",
+		"eligible.leader.replicas.version", "share.version", "streams.version"}
+	hasOldOrder := slices.EqualFunc(req.Features, order, func(f kmsg.BrokerRegistrationRequestFeature, name string) bool { return f.Name == name })
+	if hasOldOrder && strings.HasPrefix(ctx.ClientID, "barnabas") {
+		return refuse(kafka.ErrUnsupportedVersion, "The broker runs Barnabas 0.2, which cannot share a cluster with this release. Upgrade the broker; its log directories need no change.")
+	}
+	return nil
+}
+
 // register checks a registration and returns its record.
 func (a *active) register(req *kmsg.BrokerRegistrationRequest, reg Registration) (*metarec.RegisterBrokerRecord, *refusal) {
 	if req.ClusterID != a.o.ClusterID {
@@ -81,9 +98,6 @@ func (a *active) register(req *kmsg.BrokerRegistrationRequest, reg Registration)
 	}
 	if req.IsMigratingZkBroker {
 		return nil, refuse(kafka.ErrBrokerIDNotRegistered, "Controller does not support registering ZK brokers.")
-	}
-	if refused := a.checkRelease(req); refused != nil {
-		return nil, refused
 	}
 	directories, refused := a.checkDirectories(req)
 	if refused != nil {

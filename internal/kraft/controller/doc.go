@@ -48,7 +48,7 @@
 //  8. Fast failover never removes the last member of an ISR, and so never causes
 //     an unclean election. Neither does a canceled reassignment while the partition has a leader.
 //  9. A topic becomes tiered only while every registered broker declares tiered storage. While one
-//     is tiered, no broker of release 0.1 or 0.2 registers or gets a replica of it.
+//     is tiered, only such a broker or one of Apache Kafka gets a new replica of it. No broker of release 0.2 registers.
 //  10. While a topic is tiered, __remote_log_metadata is not deleted, gets no partitions, and
 //     gets no setting that drops records. It also gets no partitions while a broker serves tiering.
 //  11. A coordinator's topic grows only to the number of partitions that is set for it on this node.
@@ -82,7 +82,6 @@
 //	leader_recovery.go leaders that may lack records, and their comparison of logs
 //	topics_*.go       create, restore, reset, delete, more partitions; assignments.go: replicas of new ones
 //	topics_keyed.go   the topics whose number of partitions must not change
-//	group_features.go which brokers serve share groups and streams groups
 //	tiered_brokers.go which brokers may host tiered topics
 //	tiered_metadata.go the protection of __remote_log_metadata
 //	alterpartition.go the ISR that leaders tell

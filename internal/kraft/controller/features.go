@@ -4,7 +4,6 @@ import (
 	"errors"
 	"slices"
 	"strconv"
-	"strings"
 
 	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/metadata/image"
@@ -162,10 +161,6 @@ func (a *active) checkUpdate(u featureUpdate, proposed kafka.MetadataVersion) *r
 	at := slices.IndexFunc(features, func(f kafka.Feature) bool { return f.Name == u.name })
 	if at < 0 {
 		return no("Feature %s not found.", u.name)
-	}
-	if lacking := a.brokersLacking(u.name); u.level > current && len(lacking) > 0 {
-		return no("Brokers %v are not known to serve %s groups. Start them with Barnabas 0.3 or later, or unregister those that are gone.",
-			lacking, strings.TrimSuffix(u.name, ".version"))
 	}
 	if need := features[at].Needs[u.level]; proposed < need {
 		return no("%s could not be set to %d because it depends on %s level %d", u.name, u.level, kafka.FeatureMetadataVersion, need)

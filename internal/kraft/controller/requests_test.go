@@ -122,10 +122,12 @@ func (d *dialogue) register(c script.Command, say sayer) {
 	if c.Has("tiering") {
 		r.Features = append(r.Features, kmsg.BrokerRegistrationRequestFeature{Name: kafka.FeatureTieredStorage, MaxSupportedVersion: 1})
 	}
-	if c.Has("reordered") { // as Apache Kafka and current brokers
-		slices.Reverse(r.Features)
+	if c.Has("sorted") { // as Barnabas
+		slices.SortFunc(r.Features, func(a, b kmsg.BrokerRegistrationRequestFeature) int { return cmp.Compare(a.Name, b.Name) })
 	}
-	d.c.RegisterBroker(d.ctx(), &r, Registration{HoldsDirectories: c.Has("proof")}, func(r *kmsg.BrokerRegistrationResponse) {
+	ctx := d.ctx()
+	ctx.ClientID = c.Args["client"]
+	d.c.RegisterBroker(ctx, &r, Registration{HoldsDirectories: c.Has("proof")}, func(r *kmsg.BrokerRegistrationResponse) {
 		say("%s epoch=%d", code(r.ErrorCode), r.BrokerEpoch)
 	})
 }

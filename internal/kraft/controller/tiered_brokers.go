@@ -10,42 +10,14 @@ import (
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/protocol/kafka"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// A broker of release 0.1 or 0.2 ignores remote.storage.enable. As a leader it reports the
-// start of its local log as the log start, and the next leader deletes every remote segment below
-// it. This file keeps such brokers away from tiered topics (invariant 9).
+// A broker without tiered storage keeps its replicas of tiered topics offline, so this file gives it
+// none (invariant 9). The controller uses two signals, neither of which changes the format of the metadata log:
 //
-// The registration record of 0.1 and 0.2 equals that of Apache Kafka 4.4, whose brokers must be able to host tiered
-// topics. So the controller uses three signals, none of which changes the format of the metadata log:
-//
-//   - A broker with tiered storage registers the feature barnabas.tiered.storage, which is never finalized.
-//   - Only 0.1 and 0.2 send Apache Kafka's seven features in one particular order.
+//   - A Barnabas broker with tiered storage registers the feature barnabas.tiered.storage, which is never finalized.
 //   - The client id of a Barnabas heartbeat starts with "barnabas". A broker without the feature gets a new replica
 //     of a tiered topic only after a heartbeat has shown that it is Apache Kafka.
-//
-// An old broker that is already registered is not fenced, because that would take its other topics offline.
-
-// isOldRelease reports whether a registration is from release 0.1 or 0.2. Their features
-// equal those of Apache Kafka 4.4, but only they send them in this order.
-func isOldRelease(req *kmsg.BrokerRegistrationRequest) bool {
-	order := []string{"metadata.version", "kraft.version", "transaction.version", "group.version",
-		"eligible.leader.replicas.version", "share.version", "streams.version"}
-	return slices.EqualFunc(req.Features, order, func(f kmsg.BrokerRegistrationRequestFeature, name string) bool { return f.Name == name })
-}
-
-// checkRelease refuses the registration of release 0.1 or 0.2 while a tiered topic exists.
-func (a *active) checkRelease(req *kmsg.BrokerRegistrationRequest) *refusal {
-	if !isOldRelease(req) {
-		return nil
-	}
-	if topic := a.image.Configs.FirstTiered(); topic != "" {
-		return refuse(kafka.ErrUnsupportedVersion, "The broker runs a release of Barnabas without tiered storage, which would destroy tiered topics such as '%s'. Upgrade the broker.", topic)
-	}
-	return nil
-}
 
 // declaresTiering reports whether a broker is one of Barnabas with tiered storage enabled.
 func declaresTiering(b *image.Broker) bool {
@@ -87,7 +59,7 @@ func (a *active) checkTieredReplicas(topic string, added []kafka.BrokerID) *refu
 	for _, id := range added {
 		if !a.mayHostTiered(a.image.Cluster.Broker(id)) {
 			return refuse(kafka.ErrInvalidReplicaAssignment, "Topic '%s' has tiered storage, and broker %d is not known to serve it. "+
-				"Start that broker with Barnabas 0.3 or later and remote.log.storage.system.enable=true, or assign the replicas to other brokers.", topic, id)
+				"Start that broker with Barnabas and remote.log.storage.system.enable=true, or assign the replicas to other brokers.", topic, id)
 		}
 	}
 	return nil
@@ -106,5 +78,5 @@ func (a *active) checkBrokersServeTiering() *refusal {
 		return nil
 	}
 	return refuse(kafka.ErrInvalidConfig, "Tiered storage cannot be enabled on a topic, because brokers %v do not declare that they serve it. "+
-		"Restart them with Barnabas 0.3 or later and remote.log.storage.system.enable=true, or unregister those that are gone.", lacking)
+		"Restart them with Barnabas and remote.log.storage.system.enable=true, or unregister those that are gone.", lacking)
 }

@@ -50,8 +50,8 @@ const (
 func TestTieringIsEnabledOnlyIfAllBrokersServeIt(t *testing.T) {
 	c := newTieredCluster(t)
 	c.want("NONE", "create", "plain assign=1,2")
-	c.want("NONE", "register 3 a dirs=d3", "") // an old release, which stays fenced
-	c.want("NONE", "register 4 a reordered dirs=d4", "")
+	c.want("NONE", "register 3 a dirs=d3", "") // it stays fenced
+	c.want("NONE", "register 4 a dirs=d4", "")
 	c.want("NONE", "heartbeat 4 client=4", "")
 	const refused = "INVALID_CONFIG: Tiered storage cannot be enabled on a topic, because brokers [3 4] do not"
 	c.want(refused, "create", createTiered)
@@ -60,26 +60,36 @@ func TestTieringIsEnabledOnlyIfAllBrokersServeIt(t *testing.T) {
 	c.want("NONE", "unregister 4", "")
 	c.want("NONE", "create", createTiered)
 	c.want("NONE", "alter-configs", "topic:plain +remote.storage.enable=true")
+	c.want("NONE", "register 3 a dirs=d3", "")
+	c.want("NONE", "alter-configs", "topic:t +retention.ms=5") // it is tiered already
 }
 
-// Finding C12: a leader of release 0.2 raises the log start above the remote segments.
-func TestOldReleaseCannotRegisterWhileTopicsAreTiered(t *testing.T) {
+// Without "sorted", a registration has its features in the order of release 0.2.
+func TestOldReleaseCannotRegister(t *testing.T) {
 	c := newTieredCluster(t)
-	c.want("NONE", "create", createTiered)
-	c.want("UNSUPPORTED_VERSION", "register 3 a dirs=d3", "")
-	c.want("UNSUPPORTED_VERSION", "register 2 b proof dirs=d2", "")
-	c.want("NONE", "register 2 b proof reordered dirs=d2", "")
-	c.want("NONE", "alter-configs", "topic:t +retention.ms=5") // it is tiered already
-	c.want("NONE", "delete t", "")
+	c.want("UNSUPPORTED_VERSION", "register 3 a client=barnabas-node-3 dirs=d3", "")
+	c.want("NONE", "register 3 a client=barnabas-heartbeat-lease-3 sorted dirs=d3", "")
+	c.want("UNSUPPORTED_VERSION", "register 3 b client=barnabas-node-3 proof dirs=d3", "")
+	c.want("NONE", "register 4 a client=4 dirs=d4", "") // Apache Kafka, whose order is not specified
+}
+
+// A metadata log can have the registration of a broker of release 0.2, which looks like any other.
+func TestStoppedBrokerDoesNotBlockGroupFeatures(t *testing.T) {
+	c := newTieredCluster(t)
+	c.supports = true
+	c.restart(2)
+	c.want("NONE", "features", "share.version 0 2\nstreams.version 0 2")
 	c.want("NONE", "register 3 a dirs=d3", "")
+	c.want("NONE", "features", "share.version 1 1\nstreams.version 1 1")
+	c.want("NONE", "register 3 b client=barnabas-heartbeat-lease-3 sorted proof dirs=d3", "")
 }
 
 func TestTieredReplicasGoOnlyToBrokersThatServeThem(t *testing.T) {
 	c := newTieredCluster(t)
 	c.want("NONE", "create", createTiered)
-	c.want("NONE", "register 3 a reordered dirs=d3", "")
-	c.want("NONE", "heartbeat 3 client=barnabas-node-3", "")
-	c.want("NONE", "register 4 a reordered dirs=d4", "")
+	c.want("NONE", "register 3 a dirs=d3", "")
+	c.want("NONE", "heartbeat 3 client=barnabas-heartbeat-lease-3", "")
+	c.want("NONE", "register 4 a dirs=d4", "")
 	const refused = "INVALID_REPLICA_ASSIGNMENT: Topic 't' has tiered storage, and broker "
 	c.want(refused+"3", "reassign", "t 0 1,3")
 	c.want(refused+"3", "grow", "t 2 assign=1,3")
@@ -92,7 +102,7 @@ func TestTieredReplicasGoOnlyToBrokersThatServeThem(t *testing.T) {
 	}
 	c.want("NONE", "heartbeat 4 client=4", "") // Apache Kafka
 	c.want("t-0 NONE", "reassign", "t 0 1,4")
-	c.want("NONE", "register 4 b proof reordered dirs=d4", "")
+	c.want("NONE", "register 4 b proof dirs=d4", "")
 	c.want(refused+"4", "reassign", "t 1 1,4")
 	c.want("t-0 NONE", "reassign", "t 0 4,1") // it adds no replica
 }

@@ -11,7 +11,7 @@ import (
 // So a voter finds out from the leader whether it is reached (R13).
 
 // reportsToConfirm is how many UpdateVoter requests in a row must end without the leader's
-// objection. The first ones only make the leader connect. Apache Kafka and Barnabas 0.3 never object.
+// objection. The first ones only make the leader connect. Apache Kafka never objects.
 const reportsToConfirm = 4
 
 // UnconfirmedAddress returns the address from which the others would fetch if this voter led,

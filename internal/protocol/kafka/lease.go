@@ -1,7 +1,7 @@
 package kafka
 
 // HeartbeatClientPrefix starts the client id in the heartbeats of a broker that keeps a lease and takes part in
-// handovers, which every release from 0.5 on does. The broker's id follows it.
+// handovers. The broker's id follows it.
 const HeartbeatClientPrefix = "barnabas-heartbeat-lease-"
 
 // NoLeaderAcksClientPrefix takes the place of HeartbeatClientPrefix until the broker has taken a write with acks=1
@@ -9,7 +9,7 @@ const HeartbeatClientPrefix = "barnabas-heartbeat-lease-"
 const NoLeaderAcksClientPrefix = HeartbeatClientPrefix + "no-acks1-"
 
 // OutageCheckClientID is the client id of the Metadata requests by which a leader asks another broker whether it has
-// an active controller. From 0.5 on, one that has none responds with the controller id -1.
+// an active controller. A Barnabas broker that has none responds with the controller id -1.
 const OutageCheckClientID = "barnabas-outage-check"
 
 // EssentialVoters returns the voters without any one of which the quorum has no majority.

@@ -113,8 +113,8 @@ func TestUpgradeAndBack(t *testing.T) {
 	w.expectRecords()
 }
 
-// TestUpgradeToTheUpdaterAndBack does the same from the chart without an updater.
-func TestUpgradeToTheUpdaterAndBack(t *testing.T) {
+// TestUpgradeToTheUpdater starts from the chart without an updater. There is no way back, because the controllers refuse its brokers.
+func TestUpgradeToTheUpdater(t *testing.T) {
 	o := newObserver(t)
 	const variable = "KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR"
 	value := "3"
@@ -129,11 +129,6 @@ func TestUpgradeToTheUpdaterAndBack(t *testing.T) {
 	if spec := o.containerd(o.find(nodePods[0]), "containers", "info", "--spec"); !strings.Contains(spec, `"`+variable+"="+value+`"`) {
 		t.Errorf("want %s=%s in %s", variable, value, spec)
 	}
-
-	must(t, o.helm("rollback", release))
-	o.await(nodePods[2], "Kubernetes updates the pods again", func(r *apiPod) bool {
-		return strings.HasSuffix(r.Spec.Containers[0].Image, releaseWithoutUpdater) && r.ready()
-	})
 }
 
 func expectRefusal(t *testing.T, err error, want string) {

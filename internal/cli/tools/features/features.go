@@ -146,9 +146,6 @@ func features(args *argparse.Args, o tool.IO, asJSON bool) error {
 	if args.Command == "describe" {
 		return describeFeatures(a, args, asJSON)
 	}
-	if err := checkGroupsServed(a, change); err != nil {
-		return err
-	}
 	return updateFeatures(a, change)
 }
 
