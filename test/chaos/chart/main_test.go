@@ -23,12 +23,12 @@ var (
 
 // The releases that the tests upgrade from. Each number is also the tag of its image.
 const (
-	lastRelease = "0.4"
+	lastRelease = "0.5"
 	// releaseWithoutUpdater has the chart that leaves updates to Kubernetes.
 	releaseWithoutUpdater = "0.2"
 )
 
-var releaseCommits = map[string]string{releaseWithoutUpdater: "e911f70", lastRelease: "c78d3718"}
+var releaseCommits = map[string]string{releaseWithoutUpdater: "e911f70", lastRelease: "b5cf7162"}
 
 // These variables pass paths into the namespaces, from which nothing can be installed.
 const (
