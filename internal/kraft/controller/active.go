@@ -62,7 +62,7 @@ func newActive(c *Controller, l Leadership, now time.Time) *active {
 		brokers: heartbeat.NewBrokers(), registered: map[kafka.BrokerID]kafka.Offset{},
 		colliding: map[string]map[string]bool{}, lastWrite: now, lostDisks: map[partitionID]lostDisks{},
 		apacheBrokers: map[kafka.BrokerID]kafka.BrokerEpoch{},
-		stalls: map[kafka.BrokerID]stall{}, leases: newLeases(),
+		stalls:        map[kafka.BrokerID]stall{}, leases: newLeases(),
 	}
 	for id, b := range immut.All(a.image.Cluster.Brokers) {
 		a.brokers.Register(id, b.Fenced)

@@ -51,27 +51,32 @@ func chartWithNotes(t *testing.T) string {
 	return dir
 }
 
-// expectMistakes checks that each values file fails an installation, and only warns in an upgrade.
+// expectMistakes checks that each values file fails an installation and an upgrade.
 func expectMistakes(t *testing.T, cases map[string]string) {
 	t.Helper()
-	chart := chartWithNotes(t)
 	for values, want := range cases {
 		file := writeFile(t, filepath.Join(t.TempDir(), "values.yaml"), values)
-		expectText(t, false, want, "template", chart, "-f", file)
-		expectText(t, true, "WARNING: "+want, "template", chart, "-f", file, "--is-upgrade")
+		expectText(t, false, want, "template", chartDir, "-f", file)
+		expectText(t, false, want, "template", chartDir, "-f", file, "--is-upgrade")
 	}
 }
 
 func TestValuesThatWouldBeIgnored(t *testing.T) {
 	expectMistakes(t, map[string]string{
-		`persistence: {storageClassName: fast}`:             "persistence.storageClassName is unknown",
-		`image: {registry: my.registry}`:                    "image.registry is unknown",
-		`image: {tag: 1.10}`:                                "image.tag must be quoted",
-		`console: {enable: false}`:                          "console.enable is unknown",
-		`console: {service: {type: NodePort}, env: {A: b}}`: "console.service must be true or false",
-		`serviceMonitor: {interval: 30s}`:                   "serviceMonitor.interval is unknown",
-		`serviceMonitor: {enabled: "false"}`:                "serviceMonitor.enabled must be true or false",
+		`persistence: {storageClassName: fast}`: "'/persistence': additional properties 'storageClassName'",
+		`image: {registry: my.registry}`:        "'/image': additional properties 'registry'",
+		`image: {tag: 1.10}`:                    "image.tag must be quoted",
+		`image: {tag: 1.0}`:                     "image.tag must be quoted",
+		`image: {tag: true}`:                    "'/image/tag'",
+		`console: {enable: false}`:              "'/console': additional properties 'enable'",
+		`console: {service: {type: NodePort}}`:  "'/console/service'",
+		`console: {env: {A: b}}`:                "'/console/env'",
+		`serviceMonitor: {interval: 30s}`:       "'/serviceMonitor': additional properties 'interval'",
+		`serviceMonitor: {enabled: "false"}`:    "'/serviceMonitor/enabled'",
+		`serviceMonitor: {labels: [a]}`:         "'/serviceMonitor/labels'",
 	})
+	empty := writeFile(t, filepath.Join(t.TempDir(), "values.yaml"), "console:\n  config:\n  env:\nserviceMonitor:\n  enabled: true\n  labels:\n")
+	expectText(t, true, "kind: ServiceMonitor", "template", chartDir, "-f", empty)
 	expectText(t, true, `"barnabas:7"`, "template", chartDir, "--set", "image.tag=7,persistence.storageClass=fast,console.replicas=2,console.podLabels.a=b")
 }
 

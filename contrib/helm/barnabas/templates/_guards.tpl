@@ -3,8 +3,7 @@ Refuses values that would lose data or the quorum. Without an API server, as in 
 finds nothing and only the values themselves are checked.
 */}}
 {{- define "barnabas.guards" -}}
-{{- $mistakes := include "barnabas.mistakes" . -}}
-{{- if and $mistakes .Release.IsInstall }}{{ fail (print "correct these values:" $mistakes) }}{{ end -}}
+{{- with include "barnabas.mistakes" . }}{{ fail (print "correct these values:" .) }}{{ end -}}
 {{- $name := include "barnabas.name" . -}}
 {{- $voters := lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
 {{- $size := include "barnabas.size" $voters | int -}}

@@ -1,59 +1,20 @@
 {{/*
-Mistakes in values that the chart of release 0.2 accepted, one a line. They fail an installation,
-but an upgrade only warns. The schema cannot make that distinction.
+The mistakes in values that values.schema.json cannot find, one a line. A schema cannot compare
+values, nor tell a number that YAML has made a float from an exact one that --set gives.
 */}}
 {{- define "barnabas.mistakes" -}}
-{{- include "barnabas.keyMistakes" . -}}
-{{- include "barnabas.numberMistakes" . -}}
-{{- include "barnabas.directoryMistakes" . -}}
-{{- end -}}
-
-{{/* The keys of the sections that the schema leaves open, each with its Go kind if that is checked. */}}
-{{- define "barnabas.sections" -}}
-image: {repository: string, tag: "", pullPolicy: string, pullSecrets: slice}
-persistence: {size: "", storageClass: ""}
-serviceMonitor: {enabled: bool, connect: bool, labels: map}
-console:
-  enabled: bool
-  service: bool
-  replicas: ""
-  config: map
-  env: slice
-  envFrom: slice
-  volumes: slice
-  volumeMounts: slice
-  podAnnotations: map
-  podLabels: map
-  affinity: map
-  serviceAccountName: string
-  probeScheme: string
-  resources: map
-  allowFrom: slice
-{{- end -}}
-
-{{- define "barnabas.keyMistakes" -}}
-{{- $forms := dict "bool" "true or false" "string" "a string" "slice" "a list" "map" "a map" -}}
-{{- range $section, $kinds := include "barnabas.sections" . | fromYaml -}}
-{{- range $key, $value := get $.Values $section | default dict -}}
-{{- $kind := get $kinds $key -}}
-{{- if not (hasKey $kinds $key) }}
-{{ $section }}.{{ $key }} is unknown and has no effect. The keys of {{ $section }} are {{ keys $kinds | sortAlpha | join ", " }}.
-{{- else if and $kind (not (has (kindOf $value) (list $kind "invalid"))) }}
-{{ $section }}.{{ $key }} must be {{ get $forms $kind }}.
-{{- end -}}
-{{- end -}}
-{{- end -}}
-{{- if not (has (kindOf .Values.image.tag) (list "string" "int64" "invalid")) }}
+{{- if kindIs "float64" .Values.image.tag }}
 image.tag must be quoted: YAML reads 1.10 as 1.1. The image is {{ include "barnabas.image" . }}.
 {{- end -}}
+{{- include "barnabas.numberMistakes" . -}}
+{{- include "barnabas.directoryMistakes" . -}}
 {{- end -}}
 
 {{/* A float has all integers only below 2^53. barnabas.number restores the limits of a long. */}}
 {{- define "barnabas.numberMistakes" -}}
 {{- $configs := dict "config" .Values.config -}}
 {{- range list "connect" "schemaRegistry" "restProxy" "backup" "standby" "console" -}}
-{{- $config := (get $.Values . | default dict).config -}}
-{{- if kindIs "map" $config }}{{ $_ := set $configs (print . ".config") $config }}{{ end -}}
+{{- $_ := set $configs (print . ".config") (get $.Values . | default dict).config -}}
 {{- end -}}
 {{- range $section, $config := $configs -}}
 {{- range $key, $value := $config -}}
@@ -88,12 +49,5 @@ image.tag must be quoted: YAML reads 1.10 as 1.1. The image is {{ include "barna
 {{- if not $kept }}
 the directory {{ $dir }} is on no writable, persistent volume. Choose one below /data for log.dirs and metadata.log.dir, or mount a volume there.
 {{- end -}}
-{{- end -}}
-{{- end -}}
-
-{{/* Removes the entries of a wrong kind from the console's values. Release 0.2 read only enabled. */}}
-{{- define "barnabas.dropWrongKinds" -}}
-{{- range $key, $kind := omit (include "barnabas.sections" . | fromYaml).console "enabled" -}}
-{{- if and $kind (not (kindIs $kind (index $ $key))) }}{{ $_ := unset $ $key }}{{ end -}}
 {{- end -}}
 {{- end -}}

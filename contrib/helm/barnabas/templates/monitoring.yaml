@@ -29,9 +29,7 @@ spec: {{ .Files.Get "alerts.yml" | fromYaml | toJson }}
 {{- /* A Prometheus may select its monitors and rules by label. */}}
 {{- define "barnabas.monitorLabels" -}}
 {{ include "barnabas.labels" . }}
-{{- if kindIs "map" .Values.serviceMonitor.labels }}
 {{- range $key, $value := .Values.serviceMonitor.labels }}
 {{ quote $key }}: {{ quote $value }}
-{{- end }}
 {{- end }}
 {{- end -}}

@@ -12,7 +12,6 @@
 {{- $urls := dict }}
 {{- range $services }}
 {{- $_ := set . "own" (get $.Values .value | default dict | deepCopy) }}
-{{- if eq .value "console" }}{{ include "barnabas.dropWrongKinds" .own }}{{ end }}
 {{- if and .usesStore (not .own.serviceAccountName) }}{{ $_ := set .own "serviceAccountName" (printf "%s-%s" $name .component) }}{{ end }}
 {{- $_ := set . "racked" (include "barnabas.rackedServices" $ | fromYamlArray | has .value) }}
 {{- if and .racked (not .own.serviceAccountName) }}{{ $_ := set .own "serviceAccountName" (include "barnabas.locatorAccount" $) }}{{ end }}
