@@ -67,17 +67,20 @@ func (b binary) run(ctx context.Context, variable string, args ...string) (out [
 
 var testName = regexp.MustCompile(`(?m)^(Test|Fuzz|Example)\w*$`)
 
-// observe runs the tests that match a pattern without a mutant, and returns them, fastest first.
-func (b binary) observe(ctx context.Context, pattern string) (tests []test, err error) {
+// filter has the values of -test.run and -test.skip.
+type filter struct{ run, skip string }
+
+// observe runs some tests without a mutant, and returns them, fastest first.
+func (b binary) observe(ctx context.Context, f filter) (tests []test, err error) {
 	if _, err := os.Stat(b.path()); errors.Is(err, fs.ErrNotExist) {
 		return nil, nil // the package has no tests
 	}
-	list, err := b.run(ctx, mutantVariable+"=", "-test.list="+pattern)
+	list, err := b.run(ctx, mutantVariable+"=", "-test.list="+f.run)
 	if err != nil {
 		return nil, fmt.Errorf("%w\n%s", err, list)
 	}
 	for _, name := range testName.FindAllString(string(list), -1) {
-		t, err := b.observeTest(ctx, name)
+		t, err := b.observeTest(ctx, name, f.skip)
 		if err != nil {
 			return nil, err
 		}
@@ -87,13 +90,14 @@ func (b binary) observe(ctx context.Context, pattern string) (tests []test, err 
 	return tests, nil
 }
 
-func (b binary) observeTest(ctx context.Context, name string) (test, error) {
+// observeTest records no value for a test that matches skip, so no mutant runs it.
+func (b binary) observeTest(ctx context.Context, name, skip string) (test, error) {
 	record := filepath.Join(b.scratch, "record")
 	if err := os.WriteFile(record, nil, 0o600); err != nil {
 		return test{}, err
 	}
 	start := time.Now()
-	if out, err := b.run(ctx, recordVariable+"="+record, "-test.run=^"+name+"$", "-test.timeout=10m"); err != nil {
+	if out, err := b.run(ctx, recordVariable+"="+record, "-test.run=^"+name+"$", "-test.skip="+skip, "-test.timeout=10m"); err != nil {
 		return test{}, fmt.Errorf("%s fails without a mutant: %w\n%s", name, err, out)
 	}
 	t := test{name: name, took: time.Since(start), values: map[observation]bool{}}

@@ -4,7 +4,8 @@
 //	go run ./internal/dev/mutants/operands -since main   the lines that differ from a commit
 //	go run ./internal/dev/mutants/operands PATH...       packages or single files
 //
-// With both, it takes the changed lines of those paths. -run REGEXP restricts the tests.
+// With both, it takes the changed lines of those paths. -run and -skip choose top-level tests, as in
+// go test. Skip the slow ones at first, because each survivor runs all tests that it changes.
 //
 // Each operand of && and ||, and each expression in a list after "case", gives two mutants: one negates
 // it, and one drops it, so that the other operands decide. A condition with one operand is only negated.

@@ -11,26 +11,29 @@ import (
 	"os/signal"
 	"path/filepath"
 	"slices"
+	"syscall"
 
 	"barnabas/internal/dev/gitdiff"
 )
 
 func main() {
 	since := flag.String("since", "", "mutate only the lines that differ from this `commit`")
-	tests := flag.String("run", ".", "run only the tests that match this `regexp`")
+	var tests filter
+	flag.StringVar(&tests.run, "run", ".", "run only the tests that match this `regexp`")
+	flag.StringVar(&tests.skip, "skip", "", "leave out the tests that match this `regexp`")
 	flag.Parse()
 	if *since == "" && flag.NArg() == 0 {
-		fmt.Fprintln(os.Stderr, "usage: operands [-since COMMIT] [-run REGEXP] [DIRECTORY|FILE]...")
+		fmt.Fprintln(os.Stderr, "usage: operands [-since COMMIT] [-run REGEXP] [-skip REGEXP] [DIRECTORY|FILE]...")
 		os.Exit(2)
 	}
-	if err := run(*since, *tests, flag.Args()); err != nil {
+	if err := run(*since, tests, flag.Args()); err != nil {
 		fmt.Fprintln(os.Stderr, "operands:", err)
 		os.Exit(1)
 	}
 }
 
-func run(since, tests string, paths []string) error {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+func run(since string, tests filter, paths []string) error {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	packages, err := choose(since, paths)
 	if err != nil {

@@ -67,9 +67,9 @@ func enterModule(t *testing.T, files map[string]string) {
 	}
 }
 
-func reportOnGuard(t *testing.T) (string, error) {
+func reportOnGuard(t *testing.T, skip string) (string, error) {
 	var out strings.Builder
-	err := tryPackage(t.Context(), ".", gitdiff.Changes{"guard.go": {gitdiff.WholeFile()}}, ".", &out)
+	err := tryPackage(t.Context(), ".", gitdiff.Changes{"guard.go": {gitdiff.WholeFile()}}, filter{run: ".", skip: skip}, &out)
 	return out.String(), err
 }
 
@@ -84,21 +84,24 @@ guard.go:22: unreached: a
 guard.go:22: unreached: b
 .: 17 mutants, 8 caught (0 by a timeout), 5 survived, 4 unreached
 `
-	if got, err := reportOnGuard(t); err != nil || got != want {
+	if got, err := reportOnGuard(t, ""); err != nil || got != want {
 		t.Errorf("got %v and\n%swant\n%s", err, got, want)
 	}
 }
 
-func TestATestThatFailsWithoutAMutantIsAnError(t *testing.T) {
+func TestATestThatFailsWithoutAMutantIsAnErrorUnlessItIsSkipped(t *testing.T) {
 	enterModule(t, map[string]string{"guard.go": guard, "guard_test.go": strings.Replace(guardTest, "!= 1", "== 1", 1)})
-	if _, err := reportOnGuard(t); !strings.Contains(fmt.Sprint(err), "TestSign fails without a mutant") {
+	if _, err := reportOnGuard(t, ""); !strings.Contains(fmt.Sprint(err), "TestSign fails without a mutant") {
 		t.Errorf("got %v", err)
+	}
+	if got, err := reportOnGuard(t, "Sign"); err != nil || !strings.Contains(got, "unreached: n == 1") {
+		t.Errorf("without that test: got %v and\n%s", err, got)
 	}
 }
 
 func TestAPackageWithoutTestsReachesNothing(t *testing.T) {
 	enterModule(t, map[string]string{"guard.go": guard})
-	if got, err := reportOnGuard(t); err != nil || !strings.HasSuffix(got, "0 survived, 17 unreached\n") {
+	if got, err := reportOnGuard(t, ""); err != nil || !strings.HasSuffix(got, "0 survived, 17 unreached\n") {
 		t.Errorf("got %v and\n%s", err, got)
 	}
 }

@@ -55,8 +55,8 @@ type trial struct {
 	counts map[outcome]int
 }
 
-// tryPackage reports on the mutants in some lines of a package, with the tests that match a pattern.
-func tryPackage(ctx context.Context, dir string, lines gitdiff.Changes, pattern string, out io.Writer) (err error) {
+// tryPackage reports on the mutants in some lines of a package, with some of its tests.
+func tryPackage(ctx context.Context, dir string, lines gitdiff.Changes, tests filter, out io.Writer) (err error) {
 	operands, files, err := instrument(lines)
 	if err != nil || len(operands) == 0 {
 		return err
@@ -70,7 +70,7 @@ func tryPackage(ctx context.Context, dir string, lines gitdiff.Changes, pattern 
 	if err := t.binary.build(ctx, files); err != nil {
 		return err
 	}
-	t.tests, err = t.binary.observe(ctx, pattern)
+	t.tests, err = t.binary.observe(ctx, tests)
 	if err != nil {
 		return err
 	}
