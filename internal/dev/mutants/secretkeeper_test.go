@@ -33,4 +33,12 @@ var secretKeeperFaults = []fault{
 		becomes:   `(PLANTED || given != nil) && !named`,
 		test:      "TestKafkaFollowsTheUsersPasswords",
 	},
+	{
+		name:      "one_lost_authority_generated_again",
+		invariant: "internal/services/secretkeeper 2",
+		file:      "internal/services/secretkeeper/authorities.go",
+		is:        "len(data[clientsAuthorityKey]) == 0\n",
+		becomes:   "len(data[clientsAuthorityKey]) == 0\nif PLANTED { isAbsent = len(data[nodesAuthorityKey]) == 0 && len(data[clientsAuthorityKey]) == 0 }\n",
+		test:      "TestOneLostAuthorityIsNotReplaced",
+	},
 }

@@ -33,16 +33,30 @@ type world struct {
 	t       *testing.T
 	kafka   *client.Admin
 	secrets map[string]*secret
-	// pods is a JSON list, and patchedPods has the names of those that were patched.
-	pods        string
-	patchedPods []string
-	writes      int
+	// pods is a JSON list. patchedPods has the names of those that were patched, and podAnnotations the last patch.
+	pods           string
+	patchedPods    []string
+	podAnnotations map[string]string
+	writes         int
 	// beforePatch, if set, runs once before a Secret is changed.
 	beforePatch func(*secret)
+	// unreadable names a Secret for which the API server fails.
+	unreadable string
 }
 
 func newWorld(t *testing.T) *world {
 	n := testnode.Start(t, kafkatest.Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"), kafkatest.Config("super.users", "User:ANONYMOUS"))
+	w := newWorldWithoutKafka(t)
+	w.connection = func(_, _ []byte) client.Properties { return client.Properties{"bootstrap.servers": n.Addr()} }
+	var err error
+	w.kafka, err = client.NewAdmin(w.connection(nil, nil))
+	must(t, err)
+	t.Cleanup(func() { must(t, w.kafka.Close()) })
+	return w
+}
+
+// newWorldWithoutKafka is for the steps of a round before the users and ACLs.
+func newWorldWithoutKafka(t *testing.T) *world {
 	w := &world{t: t, secrets: map[string]*secret{}}
 	server := httptest.NewServer(w)
 	t.Cleanup(server.Close)
@@ -51,14 +65,9 @@ func newWorld(t *testing.T) *world {
 	w.keeper = &keeper{
 		config: config{name: "k", namespace: "shop", clusterDomain: "local", voters: 1, services: []string{connect, registry, proxy, console}, dir: t.TempDir(),
 			registryTopic: "_schemas", registryGroup: "registry", connectGroup: "connect", connectTopics: []string{"_configs"}},
-		api:        &kubeapi.Client{HTTP: server.Client(), URL: server.URL, TokenFile: token},
-		log:        slog.New(slog.DiscardHandler),
-		connection: func(_, _ []byte) client.Properties { return client.Properties{"bootstrap.servers": n.Addr()} },
+		api: &kubeapi.Client{HTTP: server.Client(), URL: server.URL, TokenFile: token},
+		log: slog.New(slog.DiscardHandler),
 	}
-	var err error
-	w.kafka, err = client.NewAdmin(w.connection(nil, nil))
-	must(t, err)
-	t.Cleanup(func() { must(t, w.kafka.Close()) })
 	return w
 }
 
@@ -67,11 +76,15 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	var sent secret
 	_ = json.NewDecoder(r.Body).Decode(&sent) // a GET has no body
 	switch {
+	case name == w.unreadable && r.Method == http.MethodGet:
+		out.WriteHeader(http.StatusInternalServerError)
+		return
 	case name == "pods":
 		_, _ = fmt.Fprintf(out, `{"items": [%s]}`, w.pods) // the client reports a failure
 		return
 	case strings.Contains(r.URL.Path, "/pods/"):
 		w.patchedPods = append(w.patchedPods, name)
+		w.podAnnotations = sent.Metadata.Annotations
 		return
 	case w.secrets[name] == nil && r.URL.Query().Has("fieldManager"):
 		w.store(name, &sent)

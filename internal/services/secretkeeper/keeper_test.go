@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/x509/pkix"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -15,6 +16,7 @@ import (
 	"barnabas/client"
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/security/credentials/ca"
+	"barnabas/internal/security/preset"
 )
 
 const nodes = "node-credentials"
@@ -239,6 +241,27 @@ func TestKafkaFollowsTheUsersPasswords(t *testing.T) {
 	if w.entry("logins", "shop")+w.entry("profiles", "shop.properties") != "" || w.entry("logins", "admin") != "chosen" {
 		t.Error("the Secrets have a removed user, or lack the administrator's password")
 	}
+}
+
+func TestAPasswordIsSetOnlyIfKafkaMayLackIt(t *testing.T) {
+	w := newWorld(t)
+	var log strings.Builder
+	w.log = slog.New(slog.NewTextHandler(&log, nil))
+	expectChanges := func(password string, want bool) {
+		t.Helper()
+		log.Reset()
+		must(t, w.syncUsers(t.Context(), w.kafka, []string{"shop"}, logins{"shop": password}, nil))
+		w.expectUsers("shop")
+		if changed := log.Len() > 0; changed != want {
+			t.Errorf("changed: %t", changed)
+		}
+	}
+	expectChanges("first", true)
+	expectChanges("first", false)
+	expectChanges("second", true)
+	must(t, w.kafka.AlterUserSCRAMCredentials(t.Context(), client.DeleteSCRAMPassword("shop", preset.Mechanism)))
+	w.expectUsers("")
+	expectChanges("second", true)
 }
 
 func TestAStandbyHasItsUserOnlyWhileItIsEnabled(t *testing.T) {
