@@ -227,6 +227,14 @@ var deliveryFaults = []fault{
 		becomes:   "e.triedInPass = !PLANTED",
 		test:      "TestSlowRetriesOfTheFirstRecordsDoNotStarveTheOthers",
 	},
+	{
+		name:      "renamed_record_waits_for_its_own_topic",
+		invariant: deliveryDir + " 9",
+		file:      deliveryDir + "/other_topics.go",
+		is:        "partition.Topic != e.record.Origin.Topic {",
+		becomes:   "(!PLANTED && partition.Topic != e.record.Origin.Topic) || (PLANTED && partition.Topic != e.record.Topic) {",
+		test:      "TestWhichRecordsWaitForOtherTopics",
+	},
 }
 
 var sinkDeliveryFaults = []fault{
