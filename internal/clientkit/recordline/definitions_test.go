@@ -26,11 +26,13 @@ func directoryWith(t *testing.T, texts map[string]string) string {
 
 func TestImportsResolveAgainstADirectory(t *testing.T) {
 	directory := directoryWith(t, map[string]string{
-		"shop/order.proto":  `package shop; import "types.proto"; message Order { common.Money total = 1; }`,
-		"shop/types.proto":  `package shop; message Item {}`,
-		"types.proto":       `package common; message Money { int32 cents = 1; }`,
-		".copy/types.proto": `package common; message Money {}`,
-		"README.md":         "This is no definition.",
+		"shop/order.proto":    `package shop; import "types.proto"; message Order { common.Money total = 1; }`,
+		"shop/types.proto":    `package shop; message Item {}`,
+		"types.proto":         `package common; message Money { int32 cents = 1; }`,
+		".copy/types.proto":   `package common; message Money {}`,
+		".hidden.proto":       `package common; message Money {}`,
+		"old.proto/README.md": "",
+		"README.md":           "This is no definition.",
 	})
 	order := filepath.Join(directory, "shop", "order.proto")
 	for _, paths := range [][]string{{directory}, {order, directory}, {directory, filepath.Dir(order)}} {

@@ -34,7 +34,7 @@ func TestALineHasNoLoneSurrogate(t *testing.T) {
 }
 
 func TestAnEditWinsAndAToolsSpellingDoesNot(t *testing.T) {
-	const big, rounded = "12345678901234567891", "12345678901234567000"
+	const big, next, rounded = "12345678901234567891", "12345678901234567892", "12345678901234567000"
 	for _, c := range []struct{ stored, shown, want, warning string }{
 		{stored: `{"id": 1, "a": "\u00fc"}`, shown: `{"a":"ü","id":1}`, want: `{"id": 1, "a": "\u00fc"}`},
 		{stored: `{"id": 1}`, shown: `{"id":2}`, want: `{"id":2}`},
@@ -54,6 +54,14 @@ func TestAnEditWinsAndAToolsSpellingDoesNot(t *testing.T) {
 		{stored: `{"n":9007199254740993}`, shown: `{"n": 9007199254740992}`, want: `{"n": 9007199254740992}`},
 		{stored: `[` + big + `,12345678901234567892]`, shown: `[` + rounded + `]`, want: "error"},
 		{stored: `[` + big + `,12345678901234567892]`, shown: `[` + big + `]`, want: `[` + big + `]`},
+		{stored: `{"a":` + big + `,"b":` + big + `}`, shown: `{"c":` + rounded + `}`, want: `{"c":` + big + `}`, warning: "as jq changes"},
+		{stored: `[{"a":` + big + `},{"a":` + next + `}]`, shown: `[{"a":` + rounded + `},{"a":` + rounded + `}]`, want: `[{"a":` + big + `},{"a":` + next + `}]`, warning: "as jq changes"},
+		{stored: `[{"a":` + big + `,"b":1},{"a":` + next + `,"b":2}]`, shown: `[{"a":` + rounded + `,"b":2},{"a":` + rounded + `,"b":1}]`, want: "error"},
+		{stored: `[` + big + `]`, shown: `[12345678901234567168]`, want: `[` + big + `]`, warning: "as jq changes"},
+		{stored: `[1.2345678901234567891e19]`, shown: `[` + big + `]`, want: `[1.2345678901234567891e19]`, warning: "as jq changes"},
+		{stored: `{"a":-0}`, shown: `{"a": 0}`, want: `{"a":-0}`},
+		{stored: `{"a":1.00}`, shown: `{"a":1.0}`, want: `{"a":1.00}`},
+		{stored: `{"a": 1}`, shown: `{"a":1,"b":0}`, want: `{"a":1,"b":0}`},
 		{stored: `{"a":1.0,"b":2}`, shown: `{"a":2,"b":1}`, want: `{"a":2,"b":1}`},
 	} {
 		var warnings string
@@ -132,6 +140,7 @@ func TestRecordsOfOtherToolsAreReadOrRefusedByName(t *testing.T) {
 		`{"key":"k","value":"v"}`:                                          "whole record",
 		`{"Key":"k","Value":"v"}`:                                          "",
 		`{"partition":"/dev/sda1","offset":2048,"value":93.5}`:             "",
+		`{"partition":1,"offset":"left","value":3}`:                        "",
 		`{"sensor":"a","partition":1,"offset":2,"value":3}`:                "",
 		`{"topic":"t","partition":1,"offset":2,"timestamp":3}`:             "",
 		`{"Offset":1,"Payload":"v"}`:                                       "",

@@ -105,4 +105,12 @@ var recordCommandFaults = []fault{
 		becomes:   "		if PLANTED {\nreturn nil\n}\nreturn unread\n",
 		test:      "TestAnInterruptDeliversTheCompleteLinesAndFails",
 	},
+	{
+		name:      "large_round_number_without_stored_bytes",
+		invariant: recordLineDir + " 5",
+		file:      recordLineDir + "/spelling.go",
+		is:        "math.Abs(f) < 1<<53",
+		becomes:   "(math.Abs(f) < 1<<53 || (PLANTED && math.Abs(f) < 1<<63))",
+		test:      "TestANumberThatAToolMayRespellHasItsStoredBytes",
+	},
 }
