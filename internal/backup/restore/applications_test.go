@@ -32,3 +32,23 @@ func streamsWarnings(t *testing.T, kind state.Kind) []string {
 	}
 	return p.Warnings
 }
+
+func TestAnApplicationIsAtOneMomentOnlyWithAllItsInternalTopics(t *testing.T) {
+	const reset = "warning: also run streams-application-reset"
+	with := func(name string, change func(*Topic)) func(*Plan, *Topic) {
+		return func(p *Plan, orders *Topic) {
+			orders.offsets = map[string]client.Offsets{"app": nil}
+			internal := &Topic{Name: name, Source: name, Kind: state.Copied, id: state.ID{2}}
+			change(internal)
+			p.Topics = append(p.Topics, internal)
+			p.point.Topics[internal.id] = state.Topic{Name: name}
+		}
+	}
+	changelog := with("app-counts-changelog", func(*Topic) {})
+	testReports(t, func(_ *testing.T, p *Plan, _ *Topic) { p.warnOfStreamsApplications() }, map[string]planCase{
+		"a changelog":                      {change: changelog, want: []string{"warning: is newer than the restored changelog"}},
+		"in a generation":                  {change: both(changelog, inGeneration), want: []string{reset}},
+		"a renamed changelog":              {change: with("app-counts-changelog", func(topic *Topic) { topic.Name = "copy" }), want: []string{reset}},
+		"an unprotected repartition topic": {change: with("app-counts-repartition", func(topic *Topic) { topic.Kind = state.Unprotected }), want: []string{reset}},
+	})
+}

@@ -19,12 +19,13 @@ func TestTwoPointsDifferFromATruncationOn(t *testing.T) {
 		compacted bool
 		want      kafka.Offset
 	}{
-		"grown":                   {other: copied(200, 1, first), want: never},
-		"truncated":               {other: copied(200, 1, first, state.Extent{Copy: 2, From: 100}), want: 100},
-		"truncated above the end": {other: copied(200, 1, first, state.Extent{Copy: 2, From: 150}), want: never},
-		"replaced":                {other: copied(200, 0, state.Extent{Copy: 2}), want: 0},
-		"compacted":               {other: copied(200, 0, state.Extent{Copy: 2}), compacted: true, want: never},
-		"compacted, new leader":   {other: copied(200, 1, state.Extent{Copy: 2}), compacted: true, want: 0},
+		"grown":                     {other: copied(200, 1, first), want: never},
+		"truncated":                 {other: copied(200, 1, first, state.Extent{Copy: 2, From: 100}), want: 100},
+		"truncated above the end":   {other: copied(200, 1, first, state.Extent{Copy: 2, From: 150}), want: never},
+		"not copied from the start": {other: copied(200, 1, state.Extent{Copy: 1, From: 100}), want: never},
+		"replaced":                  {other: copied(200, 0, state.Extent{Copy: 2}), want: 0},
+		"compacted":                 {other: copied(200, 0, state.Extent{Copy: 2}), compacted: true, want: never},
+		"compacted, new leader":     {other: copied(200, 1, state.Extent{Copy: 2}), compacted: true, want: 0},
 	} {
 		atPoint := copied(150, 0, first)
 		if got := firstDifference(atPoint, c.other, c.compacted); got != c.want || got != firstDifference(c.other, atPoint, c.compacted) {

@@ -75,9 +75,11 @@ func TestALogIsCutWhereItsTimestampsDecide(t *testing.T) {
 		{name: "a clock that is ahead", batches: [][]int64{{1100}, {1600}, {1200}, {1700}}, want: "end 1, undecided 1, removed 0"},
 		{name: "far in the future", batches: [][]int64{{1100}, {9000}, {1200}, {1600}}, want: "end 1, undecided 2, removed 0"},
 		{name: "a replay through the outage", batches: [][]int64{{1400}, {10}, {1450}, {1600}}, want: "end 1, undecided 2, removed 0"},
+		{name: "a replay that begins within a batch", batches: [][]int64{{1400}, {10, 1450}}, want: "end 1, undecided 2, removed 0"},
 		{name: "a replay from within it", batches: [][]int64{{1400}, {1100}, {1450}}, want: "end 1, undecided 2, removed 0"},
 		{name: "a replay after the time", batches: [][]int64{{1400}, {1600}, {10}}, want: "end 1, undecided 0, removed 0"},
 		{name: "a broker decides", batches: [][]int64{{10}, {9000}, {-1400}, {-1501}, {1200}}, want: "end 3, undecided 0, removed 0"},
+		{name: "a broker's later time is final", batches: [][]int64{{-1400}, {-1501}, {-1450}}, want: "end 1, undecided 0, removed 0"},
 		{name: "compacted", batches: [][]int64{{1100}, {}, {1200}, {}, {1600}, {}, {1700}}, want: "end 3, undecided 0, removed 2"},
 	} {
 		l := newOutageLog(t)

@@ -163,4 +163,12 @@ var backupRequestFaults = []fault{
 		becomes: "if (len(h.Lacks) == 0 || PLANTED) &&",
 		test:    "TestATimeAfterTheBackupHasStoppedIsALoss",
 	},
+	{
+		name:      "batch_judged_by_its_newest_timestamp",
+		invariant: restoreDir + " 11",
+		file:      restoreDir + "/outage_partition.go",
+		is:        "times.oldest >= c.newest-skewMs",
+		becomes:   "(times.oldest >= c.newest-skewMs || (PLANTED && times.newest >= c.newest-skewMs))",
+		test:      "TestALogIsCutWhereItsTimestampsDecide",
+	},
 }

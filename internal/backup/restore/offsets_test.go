@@ -1,0 +1,115 @@
+package restore
+
+import (
+	"testing"
+
+	"barnabas/client"
+	"barnabas/internal/backup/progress"
+	"barnabas/internal/backup/state"
+	"barnabas/internal/protocol/kafka"
+)
+
+var ordersInTarget = client.TopicPartition{Topic: "orders"}
+
+// position returns the offset that the group billing gets in the first partition, or -1.
+func (t *Topic) position() int64 {
+	if start, found := t.shareOffsets["billing"][ordersInTarget]; found {
+		return start
+	}
+	if committed, found := t.offsets["billing"][ordersInTarget]; found {
+		return committed.Offset
+	}
+	return -1
+}
+
+func TestARestoredGroupSkipsNoRestoredRecord(t *testing.T) {
+	key := state.PositionKey{Group: "billing", Topic: ordersID}
+	shareKey := state.PositionKey{Group: "billing", Topic: ordersID, Share: true}
+	elsewhere := state.PositionKey{Group: "billing", Topic: ordersID, Partition: 1}
+	empty := func(_ *Plan, orders *Topic) { orders.extents[0].LogStart = 100 }
+	for name, c := range map[string]struct {
+		key    state.PositionKey
+		saved  kafka.Offset
+		change func(*Plan, *Topic)
+		want   int64
+		report []string
+	}{
+		"within the records":         {key: key, saved: 50, change: unchanged, want: 50},
+		"a share group":              {key: shareKey, saved: 50, change: unchanged, want: 50},
+		"at their end":               {key: key, saved: 100, change: unchanged, want: 120},
+		"past their end":             {key: key, saved: 101, change: unchanged, want: 120, report: []string{"warning: had read records"}},
+		"only in another partition":  {key: elsewhere, saved: 50, change: unchanged, want: 10, report: []string{"warning: Group billing had no offset"}},
+		"without a start offset":     {key: shareKey, saved: state.NoStart, change: unchanged, want: 10, report: []string{"warning: Share group billing had no start offset"}},
+		"in an empty partition":      {key: key, saved: 100, change: empty, want: 120},
+		"none in an empty partition": {key: elsewhere, saved: 50, change: empty, want: -1},
+		"with --skip-offsets":        {key: key, saved: 50, change: func(p *Plan, _ *Topic) { p.options.SkipOffsets = true }, want: -1},
+		"past an unprotected topic":  {key: key, saved: 101, change: func(_ *Plan, orders *Topic) { orders.Kind = state.Unprotected }, want: 120},
+		"promoted with records left": {key: shareKey, saved: 50, change: func(p *Plan, _ *Topic) { p.options.Promotion = &Promotion{} }, want: 50},
+		"promoted after all was done": {key: shareKey, saved: 50, want: 120, change: func(p *Plan, _ *Topic) {
+			p.options.Promotion = &Promotion{DrainedShares: map[state.PositionKey]bool{shareKey: true}}
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p, orders := newOrdersPlan()
+			orders.extents[0].End = 120
+			c.change(p, orders)
+			p.point.Positions[c.key] = state.Position{Offset: c.saved}
+			p.positions = positionsOf(p.point.Point)
+			p.planOffsets(orders)
+			if got := orders.position(); got != c.want || (len(orders.shareOffsets) > 0) != c.key.Share {
+				t.Errorf("the group gets %d, want %d", got, c.want)
+			}
+			wantReport(t, orders.findings, nil, c.report...)
+		})
+	}
+}
+
+func TestOnlyAGroupThatHasReadAllRecordsMovesPastTheMargin(t *testing.T) {
+	lastRecord := map[state.PartitionID]kafka.Offset{ordersAtPoint: 99}
+	for name, c := range map[string]struct {
+		lastEnds             map[state.PartitionID]kafka.Offset
+		margin, offset, want int64
+	}{
+		"before the last marker":   {lastEnds: lastRecord, margin: 20, offset: 99, want: 120},
+		"before the last record":   {lastEnds: lastRecord, margin: 20, offset: 98, want: 98},
+		"without a margin":         {lastEnds: lastRecord, offset: 99, want: 99},
+		"filled by an earlier run": {margin: 20, offset: 50, want: 50},
+	} {
+		for _, share := range []bool{false, true} {
+			p, orders := newOrdersPlan()
+			p.planOffsets(orders)
+			orders.extents[0].End = 120
+			orders.Margin = c.margin
+			orders.addPosition(groupKey{group: "billing", share: share}, 0, state.Position{Offset: kafka.Offset(c.offset)})
+			orders.moveFinishedReaders(c.lastEnds)
+			if got := orders.position(); got != c.want {
+				t.Errorf("%s: the group gets %d, want %d", name, got, c.want)
+			}
+		}
+	}
+}
+
+func TestWhichOffsetsOfTheTargetAreReplaced(t *testing.T) {
+	for name, c := range map[string]struct {
+		committed int64
+		method    method
+		phase     progress.Phase
+		promotion *Promotion
+		want      bool
+	}{
+		"past the end of a held topic": {committed: 101, method: byImport, want: true},
+		"at its end":                   {committed: 100, method: byImport},
+		"in a topic that is open":      {committed: 101, method: byImport, phase: progress.Done},
+		"in a topic with new offsets":  {committed: 101, method: byProducer},
+		"in a topic of a promotion":    {committed: 50, method: byImport, promotion: &Promotion{}, want: true},
+		"in a promoted topic":          {committed: 50, method: byImport, promotion: &Promotion{}, phase: progress.Done},
+	} {
+		p, orders := newOrdersPlan()
+		p.options.Promotion = c.promotion
+		orders.method = c.method
+		orders.Phase = c.phase
+		if got := orders.isPastHeldEnd(0, c.committed) || p.replacesOffsets(orders); got != c.want {
+			t.Errorf("%s: replaced: %t", name, got)
+		}
+	}
+}

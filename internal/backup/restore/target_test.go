@@ -1,0 +1,302 @@
+package restore
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"testing"
+
+	"barnabas/client"
+	"barnabas/internal/backup/inspect"
+	"barnabas/internal/backup/progress"
+	logsource "barnabas/internal/backup/source"
+	"barnabas/internal/backup/state"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/clientkit/groupadmin"
+	"barnabas/internal/clientopt"
+	"barnabas/internal/protocol/adminconn"
+	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/testnode"
+	"barnabas/kafkatest"
+)
+
+// The tests in this file are about what a restore does with the state of its target, so they need a node.
+
+// target is a cluster, and a backup with the offsets 0 to 2 of the topics orders and users.
+type target struct {
+	*inspect.Cluster
+	t      *testing.T
+	backup *backup
+	orders state.ID
+}
+
+func newTarget(t *testing.T, options ...kafkatest.Option) target {
+	var conn *adminconn.Conn
+	properties := client.Properties{"bootstrap.servers": testnode.Start(t, options...).Addr()}
+	admin, err := client.NewAdmin(properties, client.EngineOption(clientopt.With(func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { conn = c } })))
+	check(t, err)
+	t.Cleanup(func() { check(t, admin.Close()) })
+	b, orders, _ := threePoints(t)
+	b.changeTopic(orders, func(topic *state.Topic) { topic.Configs = map[string]string{"retention.ms": "-1"} })
+	b.commit(130)
+	return target{Cluster: inspect.NewCluster(admin, conn, properties), t: t, backup: b, orders: orders}
+}
+
+// plan plans a restore of orders from the backup's newest point.
+func (c target) plan(o Options) *Plan {
+	c.t.Helper()
+	o.Cluster = c.Cluster
+	o.Generation = c.backup.last
+	o.Exclude = []string{"users"}
+	p, err := NewPlan(c.t.Context(), c.backup.options(o))
+	check(c.t, err)
+	return p
+}
+
+func (c target) restore(o Options) (warnings []string) {
+	c.t.Helper()
+	p := c.plan(o)
+	wantReport(c.t, findings{Problems: p.Problems}, nil)
+	warnings, err := p.Execute(c.t.Context())
+	check(c.t, err)
+	return warnings
+}
+
+// interrupt runs a restore up to the creation of its topic.
+func (c target) interrupt(o Options) {
+	e := &execution{Plan: c.plan(o)}
+	create := map[method]func(context.Context, *Topic) error{byImport: e.createForImport, byProducer: e.createForProducer}
+	check(c.t, create[e.Topics[0].method](c.t.Context(), e.Topics[0]))
+}
+
+func (c target) commit(group string, offset client.OffsetAndMetadata) {
+	check(c.t, c.Admin.AlterConsumerGroupOffsets(c.t.Context(), group, client.Offsets{ordersInTarget: offset}))
+}
+
+func (c target) wantOffsets(want map[string]int64) {
+	c.t.Helper()
+	for group, offset := range want {
+		got, err := c.Admin.ListConsumerGroupOffsets(c.t.Context(), group)
+		if err != nil || got[ordersInTarget].Offset != offset {
+			c.t.Errorf("group %s has the offsets %v, want %d: %v", group, got, offset, err)
+		}
+	}
+}
+
+func (c target) ordersRange() inspect.Range {
+	ranges, err := c.Ranges(c.t.Context(), inspect.Topic{Name: "orders", Partitions: 1})
+	check(c.t, err)
+	return ranges[ordersInTarget]
+}
+
+func TestAContinuedRestoreKeepsTheOffsetsThatGroupsHaveCommitted(t *testing.T) {
+	t.Parallel()
+	for newOffsets, c := range map[bool]struct {
+		want    map[string]int64
+		records inspect.Range
+	}{
+		false: {want: map[string]int64{"absent": 2, "own": 1, "ahead": 2}, records: inspect.Range{Start: 1, End: 3}},
+		true:  {want: map[string]int64{"absent": 1, "own": 1, "ahead": 50}, records: inspect.Range{End: 2}},
+	} {
+		cluster := newTarget(t)
+		for group := range c.want {
+			cluster.backup.Positions[state.PositionKey{Group: group, Topic: cluster.orders}] = state.Position{Offset: 2}
+		}
+		changePartition(cluster.backup.State, cluster.orders, func(p *state.Partition) { p.Start = 1 })
+		cluster.backup.commit(140)
+		o := Options{NewOffsets: newOffsets}
+		cluster.interrupt(o)
+		cluster.commit("own", client.At(1))
+		cluster.commit("ahead", client.At(50))
+		if warnings := cluster.restore(o); len(warnings) != 1 {
+			t.Errorf("the warnings are %q", warnings)
+		}
+		cluster.wantOffsets(c.want)
+		if got := cluster.ordersRange(); got != c.records {
+			t.Errorf("the topic has the offsets %+v, want %+v", got, c.records)
+		}
+		if got := cluster.plan(o).Topics[0].Phase; got != progress.Done {
+			t.Errorf("a further run finds the phase %q", got)
+		}
+	}
+}
+
+func TestAShareGroupKeepsItsOwnStartOffset(t *testing.T) {
+	t.Parallel()
+	c := newTarget(t)
+	want := map[string]int64{"absent": 2, "own": 1}
+	for group := range want {
+		c.backup.Positions[state.PositionKey{Group: group, Topic: c.orders, Share: true}] = state.Position{Offset: 2}
+	}
+	c.backup.commit(140)
+	c.interrupt(Options{})
+	check(t, groupadmin.AlterShareOffsets(t.Context(), c.Conn, "own", startOffsets{ordersInTarget: 1}))
+	wantReport(t, findings{Warnings: c.restore(Options{})}, nil, "warning: Share group own has its own start offsets")
+	for group, start := range want {
+		got, err := groupadmin.DescribeShareOffsets(t.Context(), c.Conn, group)
+		if err != nil || len(got) != 1 || got[0].StartOffset != start {
+			t.Errorf("share group %s has %+v, want %d: %v", group, got, start, err)
+		}
+	}
+}
+
+func TestTheSettingsOfTheTargetAreNeverReplaced(t *testing.T) {
+	t.Parallel()
+	c := newTarget(t)
+	save := func(at int, defaults map[string]string, quotas map[string]float64, group map[string]string) {
+		c.backup.Cluster.Defaults = defaults
+		c.backup.Access.Quotas = []state.Quota{{Entity: map[string]*string{"user": new("shop")}, Values: quotas}}
+		c.backup.Groups["billing"] = state.Group{Configs: group}
+		c.backup.commit(at)
+	}
+	save(140, map[string]string{"log.retention.ms": "1", "log.retention.bytes": "1"}, map[string]float64{"producer_byte_rate": 1}, map[string]string{"share.isolation.level": "read_committed"})
+	c.restore(Options{})
+	save(150, map[string]string{"log.retention.ms": "2", "log.retention.bytes": "1", "min.insync.replicas": "2", "log.dirs": "/old", "log.roll.ms": "soon"},
+		map[string]float64{"producer_byte_rate": 2, "consumer_byte_rate": 2},
+		map[string]string{"share.isolation.level": "read_uncommitted", "share.auto.offset.reset": "earliest"})
+	var p *Plan
+	testwait.Equal(t, "the missing settings", "1 1 1", func() string {
+		p = choose(t, c.backup.newPlan(Options{Cluster: c.Cluster}))
+		check(t, p.planAccess(t.Context()))
+		return fmt.Sprint(p.Defaults, p.Quotas, p.GroupConfigs)
+	})
+	wantReport(t, p.findings, p.Notes, "warning: log.dirs=/old is not restored, because it is tied", "warning: the target has set 1",
+		"warning: log.roll.ms=soon is not restored, because the target refuses it", "note: min.insync.replicas=2 is restored")
+}
+
+func TestRecordsAreNotRestoredWithoutTheACLsThatProtectedThem(t *testing.T) {
+	t.Parallel()
+	open := newTarget(t)
+	protected := newTarget(t, kafkatest.Config("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"), kafkatest.Config("super.users", "User:ANONYMOUS"))
+	saved := state.Access{Authorizer: true, ACLs: []state.ACL{state.ACL(ordersACL)}}
+	unknown := state.Access{Authorizer: true, ACLsUnknown: true}
+	inPlace := func(p *Plan, _ *Topic) { p.inPlace = true }
+	for name, c := range map[string]struct {
+		target target
+		saved  state.Access
+		change func(*Plan, *Topic)
+		acls   int
+		want   []string
+	}{
+		"neither has an authorizer":       {target: open, change: unchanged},
+		"the target has none":             {target: open, saved: saved, change: unchanged, want: []string{"problem: The backup has ACLs to restore"}},
+		"the same, without any ACL":       {target: open, saved: state.Access{Authorizer: true}, change: unchanged, want: []string{"problem: The source had an authorizer"}},
+		"with --skip-acls":                {target: open, saved: saved, change: func(p *Plan, _ *Topic) { p.options.SkipACLs = true }, want: []string{"warning: No ACL is restored"}},
+		"a topic into another cluster":    {target: protected, saved: saved, change: onlyOrders, acls: 1},
+		"all topics into their own":       {target: protected, saved: saved, change: inPlace, acls: 1},
+		"a topic into its own":            {target: protected, saved: saved, change: both(inPlace, onlyOrders), want: []string{"warning: has been deleted since"}},
+		"unknown ACLs":                    {target: protected, saved: unknown, change: unchanged, want: []string{"problem: could not read them"}},
+		"the same for a topic in its own": {target: protected, saved: unknown, change: both(inPlace, onlyOrders)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p, orders := newOrdersPlan()
+			p.options.Cluster = c.target.Cluster
+			p.point.Access = c.saved
+			c.change(p, orders)
+			check(t, p.planAccess(t.Context()))
+			if p.ACLs != c.acls {
+				t.Errorf("%d ACLs are restored", p.ACLs)
+			}
+			wantReport(t, p.findings, nil, c.want...)
+		})
+	}
+}
+
+func TestARepeatedRestoreReportsWhatTheFinishedTopicLacks(t *testing.T) {
+	t.Parallel()
+	c := newTarget(t)
+	c.backup.losePack(2)
+	c.restore(Options{AllowGaps: true, OffsetMargin: new(int64(10))})
+	const gap = "loss: lacks the offsets 1 to 1 of partition 0, which an earlier run has left out"
+	wantFindings := func(o Options, want ...string) {
+		t.Helper()
+		p := c.plan(o)
+		wantReport(t, findings{Problems: p.Problems, Losses: p.Losses}, nil, want...)
+	}
+	wantFindings(Options{}, gap)
+	wantFindings(Options{OffsetMargin: new(int64(10)), Configs: map[string]string{"retention.ms": "-1"}}, gap)
+	wantFindings(Options{OffsetMargin: new(int64(11))}, "problem: without a sufficient offset margin", gap)
+	wantFindings(Options{Configs: map[string]string{"retention.ms": "5"}}, gap, "loss: --config retention.ms is not applied")
+
+	ofAnotherTopic, err := skippedRanges{ID: state.ID{7}, Lost: []lostRange{{From: 1, To: 2}}}.encode()
+	check(t, err)
+	c.commit(gapsGroup, client.OffsetAndMetadata{Metadata: string(ofAnotherTopic)})
+	wantFindings(Options{})
+}
+
+func TestATopicOfAClientIsNeverTakenForThatOfAnEarlierRun(t *testing.T) {
+	t.Parallel()
+	c := newTarget(t)
+	e := &execution{Plan: c.plan(Options{})}
+	check(t, e.create(t.Context(), client.NewTopic{Name: "orders", Partitions: 1}))
+	c.commit(progressGroup, client.OffsetAndMetadata{Metadata: fmt.Sprintf(`{"point":%d,"source":%d,"id":"%s"}`, c.backup.last, fingerprint(c.orders), state.ID{7})})
+	for _, o := range []Options{{}, {NewOffsets: true}} {
+		wantReport(t, findings{Problems: c.plan(o).Problems}, nil, "problem: exists in the target, and is empty")
+	}
+
+	p := c.plan(Options{})
+	p.options.Target = newSource(t).bucket
+	for id, want := range map[state.ID]int{state.ID(p.existing["orders"].ID): 1, {7}: 0} {
+		check(t, progress.Write(t.Context(), p.options.Target, "orders", progress.Topic{Phase: progress.Done, Target: id}))
+		check(t, p.findEarlierRuns(t.Context()))
+		if len(p.earlier) != want {
+			t.Errorf("the store names the id %v, and the earlier runs are %v", id, p.earlier)
+		}
+	}
+}
+
+func TestARestoredGroupSkipsNoRecordOfALogThatWasTruncated(t *testing.T) {
+	t.Parallel()
+	c := newTarget(t)
+	c.restore(Options{NewOffsets: true})
+	orders, err := c.Topic(t.Context(), "orders")
+	check(t, err)
+	id := state.ID(orders.ID)
+	firstEpoch := []state.Epoch{{}}
+	for name, row := range map[string]struct {
+		atPoint state.Partition
+		saved   kafka.Offset
+		want    int64
+	}{
+		"an intact log":               {atPoint: state.Partition{Wanted: 3, Epochs: firstEpoch}, saved: 2, want: 2},
+		"its epoch has ended earlier": {atPoint: state.Partition{Wanted: 9, Epochs: firstEpoch}, saved: 9, want: 3},
+		"it has not had the epoch":    {atPoint: state.Partition{Wanted: 3, Epochs: []state.Epoch{{Epoch: 4}}}, saved: 2},
+		"it has another last batch":   {atPoint: state.Partition{Wanted: 3, Progress: state.Progress{Last: state.Batch{Base: 2, End: 3, CRC: 1}, LastSize: 1000}}, saved: 2},
+		"no epoch, and it is as long": {atPoint: state.Partition{Wanted: 3}, saved: 2, want: 2},
+		"no epoch, and it is shorter": {atPoint: state.Partition{Wanted: 9}, saved: 2},
+	} {
+		g := &Group{ID: "billing", point: noPoint()}
+		g.point.Topics[id] = state.Topic{Name: "orders", Partitions: 1}
+		g.point.Partitions[state.PartitionID{Topic: id}] = row.atPoint
+		g.point.Positions[state.PositionKey{Group: g.ID, Topic: id}] = state.Position{Offset: row.saved}
+		p := &GroupPlan{options: Options{Cluster: c.Cluster}, logs: logsource.New(c.Cluster)}
+		check(t, p.readTarget(t.Context()))
+		check(t, p.planTopic(t.Context(), g, orders))
+		if got := g.Offsets[0].Restored; got != row.want {
+			t.Errorf("%s: the group gets %d, want %d", name, got, row.want)
+		}
+	}
+}
+
+func TestAGroupIsSetBackOnlyInATopicWhoseRestoreHasFinished(t *testing.T) {
+	t.Parallel()
+	c := newTarget(t)
+	c.backup.Positions[state.PositionKey{Group: "billing", Topic: c.orders}] = state.Position{Offset: 2}
+	c.backup.Groups["billing"] = state.Group{Configs: map[string]string{"share.isolation.level": "read_committed"}}
+	c.backup.commit(140)
+	planGroup := func() *GroupPlan {
+		p, err := NewGroupPlan(t.Context(), c.backup.options(Options{Cluster: c.Cluster, Generation: c.backup.last}), []string{"billing"})
+		check(t, err)
+		return p
+	}
+	c.interrupt(Options{})
+	wantReport(t, planGroup().findings, nil, "problem: has not finished", "problem: No offset of group billing")
+	c.restore(Options{Topics: []string{"orders"}})
+	c.commit("billing", client.At(3))
+	p := planGroup()
+	check(t, p.Execute(t.Context()))
+	c.wantOffsets(map[string]int64{"billing": 2})
+	if got := p.Groups[0].Configs; !maps.Equal(got, c.backup.Groups["billing"].Configs) {
+		t.Errorf("the group gets the settings %v", got)
+	}
+}
