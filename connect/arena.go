@@ -54,17 +54,17 @@ type SchemaCache[T any] struct {
 
 // Get returns the entry of s, and calls build if there is none. It does not keep errors.
 func (c *SchemaCache[T]) Get(s *Schema, build func(*Schema) (T, error)) (T, error) {
-	if s == c.last && c.values.Len() > 0 {
+	if s == c.last && bounded.Len(&c.values) > 0 {
 		return c.lastValue, nil
 	}
-	value, found := c.values.Get(s)
+	value, found := bounded.Get(&c.values, s)
 	if !found {
 		var err error
 		value, err = build(s)
 		if err != nil {
 			return value, err
 		}
-		c.values.Put(s, value, maxCachedSchemas)
+		bounded.Put(&c.values, s, value, maxCachedSchemas)
 	}
 	c.last = s
 	c.lastValue = value

@@ -57,13 +57,13 @@ type chosenWriters struct {
 
 // get returns nil for a topic that has no function.
 func (c *chosenWriters) get(topic string) any {
-	write, _ := c.byTopic.Get(topic)
+	write, _ := bounded.Get(&c.byTopic, topic)
 	return write
 }
 
 // put copies the topic's name, which may be part of a large value.
 func (c *chosenWriters) put(topic string, write any) {
-	c.byTopic.Put(strings.Clone(topic), write, maxChosenTopics)
+	bounded.Put(&c.byTopic, strings.Clone(topic), write, maxChosenTopics)
 }
 
 // open returns a writer for a topic, or fails the record and returns nil.

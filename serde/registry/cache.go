@@ -23,7 +23,7 @@ type cache[K comparable, V any] struct {
 // get returns the value of key, which it loads if needed. Errors are not cached.
 func (c *cache[K, V]) get(key K, load func() (V, error)) (V, error) {
 	c.mu.RLock()
-	value, found := c.entries.Get(key)
+	value, found := bounded.Get(&c.entries, key)
 	c.mu.RUnlock()
 	if found {
 		return value, nil
@@ -34,7 +34,7 @@ func (c *cache[K, V]) get(key K, load func() (V, error)) (V, error) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.entries.Put(key, value, maxCached)
+	bounded.Put(&c.entries, key, value, maxCached)
 	return value, nil
 }
 

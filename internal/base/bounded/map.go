@@ -2,6 +2,8 @@
 //
 // A full map evicts arbitrary entries. It does not track use, because several callers look up a
 // value for every record: a lookup changes nothing, so it can run under a read lock.
+//
+// The operations are functions, so that only their callers compile them (docs/design/build-time.md).
 package bounded
 
 // Limit bounds a Map. A zero field sets no bound.
@@ -23,22 +25,22 @@ type entry[V any] struct {
 }
 
 // Get returns the value of key.
-func (m *Map[K, V]) Get(key K) (value V, found bool) {
+func Get[K comparable, V any](m *Map[K, V], key K) (value V, found bool) {
 	e, found := m.entries[key]
 	return e.value, found
 }
 
 // Len returns the number of entries.
-func (m *Map[K, V]) Len() int { return len(m.entries) }
+func Len[K comparable, V any](m *Map[K, V]) int { return len(m.entries) }
 
 // Put sets the value of key in a map that holds at most maxEntries.
-func (m *Map[K, V]) Put(key K, value V, maxEntries int) {
-	m.PutSized(key, value, 0, Limit{Entries: maxEntries})
+func Put[K comparable, V any](m *Map[K, V], key K, value V, maxEntries int) {
+	PutSized(m, key, value, 0, Limit{Entries: maxEntries})
 }
 
 // PutSized sets the value of key and evicts other entries until the limit holds. An entry that
 // exceeds the limit by itself is kept, as the only one.
-func (m *Map[K, V]) PutSized(key K, value V, bytes int, limit Limit) {
+func PutSized[K comparable, V any](m *Map[K, V], key K, value V, bytes int, limit Limit) {
 	if m.entries == nil {
 		m.entries = map[K]entry[V]{}
 	}

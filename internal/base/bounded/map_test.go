@@ -14,10 +14,10 @@ func TestFullMapKeepsItsLimitAndTheNewestEntry(t *testing.T) {
 	} {
 		var m Map[int, int]
 		for i := range 100 {
-			m.PutSized(i, -i, 10, c.limit)
+			PutSized(&m, i, -i, 10, c.limit)
 		}
-		if newest, _ := m.Get(99); newest != -99 || m.Len() != c.want || m.bytes != 10*c.want {
-			t.Errorf("%+v: %d entries of %d bytes, and the newest is %d", c.limit, m.Len(), m.bytes, newest)
+		if newest, _ := Get(&m, 99); newest != -99 || Len(&m) != c.want || m.bytes != 10*c.want {
+			t.Errorf("%+v: %d entries of %d bytes, and the newest is %d", c.limit, Len(&m), m.bytes, newest)
 		}
 	}
 }
@@ -25,9 +25,9 @@ func TestFullMapKeepsItsLimitAndTheNewestEntry(t *testing.T) {
 func TestReplacingAValueEvictsNothing(t *testing.T) {
 	var m Map[int, int]
 	for i := range 100 {
-		m.PutSized(i%2, i, 10, Limit{Entries: 2, Bytes: 20})
-		if want := min(i+1, 2); m.Len() != want {
-			t.Fatalf("%d entries after insertion %d, want %d", m.Len(), i, want)
+		PutSized(&m, i%2, i, 10, Limit{Entries: 2, Bytes: 20})
+		if want := min(i+1, 2); Len(&m) != want {
+			t.Fatalf("%d entries after insertion %d, want %d", Len(&m), i, want)
 		}
 	}
 }
@@ -35,9 +35,9 @@ func TestReplacingAValueEvictsNothing(t *testing.T) {
 func TestGetDoesNotAllocate(t *testing.T) {
 	var m Map[string, int]
 	key := []byte("topic")
-	m.Put(string(key), 1, 1)
+	Put(&m, string(key), 1, 1)
 	allocations := testing.AllocsPerRun(100, func() {
-		if _, found := m.Get(string(key)); !found {
+		if _, found := Get(&m, string(key)); !found {
 			t.Error("the entry is missing")
 		}
 	})

@@ -7,10 +7,10 @@
 // A Registry counts time in offsets. Changes are in flight from Set or Delete
 // until Commit; Mark says where a batch of them ends:
 //
-//	groups.Set("a", v)   // in flight
-//	registry.Mark(7)     // all since the last mark is the batch that ends before offset 7
-//	registry.Commit(7)   // for good; GetCommitted sees it
-//	registry.Revert(7)   // undoes all that is later than the mark of 7
+//	timeline.Set(groups, "a", v) // in flight
+//	registry.Mark(7)             // all since the last mark is the batch that ends before offset 7
+//	registry.Commit(7)           // for good; GetCommitted sees it
+//	registry.Revert(7)           // undoes all that is later than the mark of 7
 //
 // A Map is a plain Go map of what is committed and a small one of what is in
 // flight. A change costs one entry of a log until it is committed or undone; what
@@ -24,6 +24,9 @@
 // is no lock. Iterations come in no particular order, as those of Go's maps do,
 // and as there a map may be changed while it is iterated; but Commit, Revert and
 // Direct may not be called then.
+//
+// The operations of a Map are functions, so that only their callers compile them
+// (docs/design/build-time.md).
 //
 // Invariants:
 //

@@ -30,7 +30,7 @@ func NewMap[K comparable, V any](r *Registry) *Map[K, V] {
 }
 
 // Get is the latest value of the key.
-func (m *Map[K, V]) Get(key K) (value V, ok bool) {
+func Get[K comparable, V any](m *Map[K, V], key K) (value V, ok bool) {
 	if len(m.pending) > 0 {
 		if v := m.pending[key]; v != nil {
 			last := v.list[len(v.list)-1]
@@ -42,31 +42,31 @@ func (m *Map[K, V]) Get(key K) (value V, ok bool) {
 }
 
 // GetCommitted is the value of the key as of the last Commit.
-func (m *Map[K, V]) GetCommitted(key K) (value V, ok bool) {
+func GetCommitted[K comparable, V any](m *Map[K, V], key K) (value V, ok bool) {
 	value, ok = m.committed[key]
 	return value, ok
 }
 
 // Set gives the key a value, which must not be changed afterwards.
-func (m *Map[K, V]) Set(key K, value V) {
-	m.change(key, version[V]{value: value, present: true})
+func Set[K comparable, V any](m *Map[K, V], key K, value V) {
+	changeKey(m, key, version[V]{value: value, present: true})
 }
 
 // Delete removes the key. It does nothing if the key is not there.
-func (m *Map[K, V]) Delete(key K) {
-	if _, ok := m.Get(key); ok {
-		m.change(key, version[V]{})
+func Delete[K comparable, V any](m *Map[K, V], key K) {
+	if _, ok := Get(m, key); ok {
+		changeKey(m, key, version[V]{})
 	}
 }
 
 // Len is the number of keys of the latest state.
-func (m *Map[K, V]) Len() int { return m.length }
+func Len[K comparable, V any](m *Map[K, V]) int { return m.length }
 
 // LenCommitted is the number of keys as of the last Commit.
-func (m *Map[K, V]) LenCommitted() int { return len(m.committed) }
+func LenCommitted[K comparable, V any](m *Map[K, V]) int { return len(m.committed) }
 
 // All iterates over the latest state.
-func (m *Map[K, V]) All() iter.Seq2[K, V] {
+func All[K comparable, V any](m *Map[K, V]) iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
 		for key, value := range m.committed {
 			if v := m.pending[key]; v != nil {
@@ -92,7 +92,7 @@ func (m *Map[K, V]) All() iter.Seq2[K, V] {
 }
 
 // AllCommitted iterates over the state as of the last Commit.
-func (m *Map[K, V]) AllCommitted() iter.Seq2[K, V] {
+func AllCommitted[K comparable, V any](m *Map[K, V]) iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
 		for key, value := range m.committed {
 			if !yield(key, value) {
@@ -102,14 +102,14 @@ func (m *Map[K, V]) AllCommitted() iter.Seq2[K, V] {
 	}
 }
 
-func (m *Map[K, V]) change(key K, next version[V]) {
+func changeKey[K comparable, V any](m *Map[K, V], key K, next version[V]) {
 	if m.registry.direct {
-		m.commit(key, next)
+		commit(m, key, next)
 		m.length = len(m.committed)
 		return
 	}
-	if _, was := m.Get(key); was != next.present {
-		m.grow(next.present)
+	if _, was := Get(m, key); was != next.present {
+		grow(m, next.present)
 	}
 	v := m.pending[key]
 	if v == nil {
@@ -118,10 +118,10 @@ func (m *Map[K, V]) change(key K, next version[V]) {
 		m.pending[key] = v
 	}
 	v.list = append(v.list, next)
-	m.registry.changes = append(m.registry.changes, v)
+	m.registry.changes = append(m.registry.changes, (*keyChange[K, V])(v))
 }
 
-func (m *Map[K, V]) commit(key K, v version[V]) {
+func commit[K comparable, V any](m *Map[K, V], key K, v version[V]) {
 	if v.present {
 		m.committed[key] = v.value
 	} else {
@@ -130,7 +130,7 @@ func (m *Map[K, V]) commit(key K, v version[V]) {
 }
 
 // grow follows a change of the length by one.
-func (m *Map[K, V]) grow(added bool) {
+func grow[K comparable, V any](m *Map[K, V], added bool) {
 	if added {
 		m.length++
 	} else {
@@ -138,26 +138,29 @@ func (m *Map[K, V]) grow(added bool) {
 	}
 }
 
-func (v *versions[K, V]) commitOldest() {
-	v.owner.commit(v.key, v.list[0])
+// keyChange gives versions the methods of change, where a Map does not lead to them.
+type keyChange[K comparable, V any] versions[K, V]
+
+func (v *keyChange[K, V]) commitOldest() {
+	commit(v.owner, v.key, v.list[0])
 	v.list[0] = version[V]{}
 	v.list = v.list[1:]
 	v.forgetIfSettled()
 }
 
-func (v *versions[K, V]) revertNewest() {
+func (v *keyChange[K, V]) revertNewest() {
 	last := len(v.list) - 1
 	was := v.list[last].present
 	v.list[last] = version[V]{}
 	v.list = v.list[:last]
 	v.forgetIfSettled()
-	if _, is := v.owner.Get(v.key); is != was {
-		v.owner.grow(is)
+	if _, is := Get(v.owner, v.key); is != was {
+		grow(v.owner, is)
 	}
 }
 
 // forgetIfSettled keeps invariant 2.
-func (v *versions[K, V]) forgetIfSettled() {
+func (v *keyChange[K, V]) forgetIfSettled() {
 	if len(v.list) == 0 {
 		delete(v.owner.pending, v.key)
 	}

@@ -52,7 +52,7 @@ func TestMapsFollowAModel(t *testing.T) {
 		aim := func(t *rapid.T) int64 { return end - int64(rapid.IntRange(-1, 12).Draw(t, "back")) }
 		set := func(t *rapid.T) {
 			k, v := key.Draw(t, "key"), rapid.IntRange(1, 99).Draw(t, "value")
-			both[k[:1]].Set(k, v)
+			Set(both[k[:1]], k, v)
 			m.latest[k] = v
 		}
 		t.Repeat(map[string]func(*rapid.T){
@@ -60,7 +60,7 @@ func TestMapsFollowAModel(t *testing.T) {
 			"set2": set,
 			"delete": func(t *rapid.T) {
 				k := key.Draw(t, "key")
-				both[k[:1]].Delete(k)
+				Delete(both[k[:1]], k)
 				delete(m.latest, k)
 			},
 			"mark": func(t *rapid.T) {
@@ -92,15 +92,15 @@ func TestMapsFollowAModel(t *testing.T) {
 func compare(t *rapid.T, both map[string]*Map[string, int], m *model) {
 	latest, committed, length, lengthCommitted := map[string]int{}, map[string]int{}, 0, 0
 	for _, half := range both {
-		length += half.Len()
-		lengthCommitted += half.LenCommitted()
-		for k, v := range half.All() {
+		length += Len(half)
+		lengthCommitted += LenCommitted(half)
+		for k, v := range All(half) {
 			if _, twice := latest[k]; twice {
 				t.Fatalf("All gave %q twice", k)
 			}
 			latest[k] = v
 		}
-		maps.Insert(committed, half.AllCommitted())
+		maps.Insert(committed, AllCommitted(half))
 	}
 	if !maps.Equal(latest, m.latest) || !maps.Equal(committed, m.committed) {
 		t.Fatalf("latest %v, committed %v; want %v, %v", latest, committed, m.latest, m.committed)
@@ -111,11 +111,11 @@ func compare(t *rapid.T, both map[string]*Map[string, int], m *model) {
 	for i := range 6 {
 		for name, half := range both {
 			k := name + fmt.Sprint(i)
-			got, ok := half.Get(k)
+			got, ok := Get(half, k)
 			if want, there := m.latest[k]; got != want || ok != there {
 				t.Fatalf("Get(%q) = %d, %v; want %d, %v", k, got, ok, want, there)
 			}
-			got, ok = half.GetCommitted(k)
+			got, ok = GetCommitted(half, k)
 			if want, there := m.committed[k]; got != want || ok != there {
 				t.Fatalf("GetCommitted(%q) = %d, %v; want %d, %v", k, got, ok, want, there)
 			}
@@ -126,27 +126,27 @@ func compare(t *rapid.T, both map[string]*Map[string, int], m *model) {
 func TestRevertUndoesTheLaterBatchesOnly(t *testing.T) {
 	r := NewRegistry()
 	m := NewMap[string, string](r)
-	m.Set("k", "first")
+	Set(m, "k", "first")
 	r.Mark(1)
-	m.Set("k", "second")
-	m.Set("other", "x")
+	Set(m, "k", "second")
+	Set(m, "other", "x")
 	r.Mark(3)
-	m.Delete("k")
+	Delete(m, "k")
 
 	r.Revert(3)
-	if v, _ := m.Get("k"); v != "second" {
+	if v, _ := Get(m, "k"); v != "second" {
 		t.Errorf("after the unmarked change is undone: %q", v)
 	}
 	r.Revert(2)
-	if v, _ := m.Get("k"); v != "first" || m.Len() != 1 {
-		t.Errorf("after the second batch is undone: %q, %d keys", v, m.Len())
+	if v, _ := Get(m, "k"); v != "first" || Len(m) != 1 {
+		t.Errorf("after the second batch is undone: %q, %d keys", v, Len(m))
 	}
-	if _, ok := m.GetCommitted("k"); ok {
+	if _, ok := GetCommitted(m, "k"); ok {
 		t.Error("an uncommitted key is among the committed")
 	}
 	r.Commit(1)
 	r.Revert(0)
-	if v, _ := m.GetCommitted("k"); v != "first" {
+	if v, _ := GetCommitted(m, "k"); v != "first" {
 		t.Errorf("Revert touched what is committed: %q", v)
 	}
 }
@@ -155,19 +155,19 @@ func TestMapMayBeChangedWhileItIsIterated(t *testing.T) {
 	r := NewRegistry()
 	m := NewMap[int, int](r)
 	for i := range 100 {
-		m.Set(i, i)
+		Set(m, i, i)
 		if i == 50 {
 			r.Mark(1)
 			r.Commit(1)
 		}
 	}
 	seen := map[int]int{}
-	for k := range m.All() {
+	for k := range All(m) {
 		seen[k]++
-		m.Delete(k)
-		m.Set(k+1000, k) // may be visited or not
+		Delete(m, k)
+		Set(m, k+1000, k) // may be visited or not
 		if k >= 1000 {
-			m.Delete(k + 1000)
+			Delete(m, k+1000)
 		}
 	}
 	for i := range 100 {
@@ -192,14 +192,14 @@ func TestLogGivesBackTheMemoryOfABurst(t *testing.T) {
 	r := NewRegistry()
 	m := NewMap[int, int](r)
 	for i := range 10_000 {
-		m.Set(i, i)
+		Set(m, i, i)
 	}
 	r.Mark(1)
 	r.Commit(1)
 	if cap(r.changes) > keepLog || len(m.pending) != 0 {
 		t.Errorf("after the commit the log holds room for %d changes, %d keys are pending", cap(r.changes), len(m.pending))
 	}
-	if keys := slices.Collect(maps.Keys(maps.Collect(m.AllCommitted()))); len(keys) != 10_000 {
+	if keys := slices.Collect(maps.Keys(maps.Collect(AllCommitted(m)))); len(keys) != 10_000 {
 		t.Errorf("%d keys are committed", len(keys))
 	}
 }
@@ -209,7 +209,7 @@ func BenchmarkSetCommit(b *testing.B) {
 	m := NewMap[int, int](r)
 	b.ReportAllocs()
 	for i := range b.N {
-		m.Set(i%1000, i)
+		Set(m, i%1000, i)
 		r.Mark(int64(i + 1))
 		r.Commit(int64(i + 1))
 	}
@@ -221,6 +221,6 @@ func BenchmarkSetDirect(b *testing.B) {
 	r.Direct(true)
 	b.ReportAllocs()
 	for i := range b.N {
-		m.Set(i%1000, i)
+		Set(m, i%1000, i)
 	}
 }

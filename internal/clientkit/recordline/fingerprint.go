@@ -15,11 +15,11 @@ type fingerprints struct {
 
 // of returns the start of the SHA-256 of a schema's normalized text, in hex.
 func (f *fingerprints) of(schema schemas.Schema) string {
-	hash, found := f.known.Get(schema)
+	hash, found := bounded.Get(&f.known, schema)
 	if !found {
 		sum := sha256.Sum256([]byte(schema.Normalized()))
 		hash = hex.EncodeToString(sum[:6])
-		f.known.Put(schema, hash, maxCodecs)
+		bounded.Put(&f.known, schema, hash, maxCodecs)
 	}
 	return hash
 }

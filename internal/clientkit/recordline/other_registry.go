@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"barnabas/internal/base/bounded"
 	"barnabas/internal/clientkit/recordtext/lookup"
 	"barnabas/internal/formats/registryclient"
 )
@@ -54,14 +55,14 @@ func (r *Reader) localRef(ctx context.Context, sourceTopic string, at registrycl
 		return ref, errNoRegistry
 	}
 	named := namedSchema{ref: ref, hash: d.schemaHash, subject: r.Topic + "-" + partName(at), guessed: d.guessed}
-	found, known := r.found.Get(named)
+	found, known := bounded.Get(&r.found, named)
 	if !known {
 		if r.Source != nil && r.choice(at).Schema == Auto && !d.guessed {
 			found.ref, found.err = r.register(ctx, named, sourceTopic, partName(at))
 		} else {
 			found.ref, found.err = r.search(ctx, named)
 		}
-		r.found.Put(named, found, maxCodecs)
+		bounded.Put(&r.found, named, found, maxCodecs)
 	}
 	if found.err != nil {
 		return ref, SchemaError{found.err}

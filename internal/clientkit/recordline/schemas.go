@@ -195,7 +195,7 @@ func (r *Reader) subjectCodec(ctx context.Context, key codecKey, required bool) 
 }
 
 func (r *Reader) schemaCodec(ctx context.Context, key codecKey) (*recordtext.Codec, error) {
-	if codec, found := r.codecs.Get(key); found {
+	if codec, found := bounded.Get(&r.codecs, key); found {
 		return codec, nil
 	}
 	if r.Registry == nil {
@@ -207,7 +207,7 @@ func (r *Reader) schemaCodec(ctx context.Context, key codecKey) (*recordtext.Cod
 	}
 	codec, err := recordtext.SchemaCodec(schema, key.ref, key.message)
 	if err == nil {
-		r.codecs.Put(key, codec, maxCodecs)
+		bounded.Put(&r.codecs, key, codec, maxCodecs)
 	}
 	return codec, err
 }

@@ -107,7 +107,7 @@ func (c *apicurioConverter) Append(at *serde.Site, dst []byte, v connect.Value) 
 	}
 	ctx, place := placeOf(at)
 	to := destination{topic: place.Topic, key: place.Key}
-	w, found := own.writers.Get(to)
+	w, found := bounded.Get(&own.writers, to)
 	if !found || time.Since(w.selected) > c.selection.period {
 		to.topic = strings.Clone(to.topic) // a source may reuse its memory
 		w, err = c.selectWriter(ctx, to, own, v.Schema())
@@ -115,7 +115,7 @@ func (c *apicurioConverter) Append(at *serde.Site, dst []byte, v connect.Value) 
 			return nil, err
 		}
 		w.selected = time.Now()
-		own.writers.Put(to, w, maxPlaces)
+		bounded.Put(&own.writers, to, w, maxPlaces)
 	}
 	c.added = w.headers
 	c.replacedNulls.NoteReplacedNulls(v)
@@ -146,7 +146,7 @@ func (c *apicurioConverter) selectWriter(ctx context.Context, to destination, ow
 // choose caches selectVersion by text, because a source may build an equal schema for each record.
 // An expired choice is used for another period if the registry is unavailable.
 func (c *apicurioConverter) choose(ctx context.Context, q apicurioQuery) (apicurioChoice, error) {
-	choice, found := c.choices.Get(q)
+	choice, found := bounded.Get(&c.choices, q)
 	if found && time.Since(choice.at) < c.selection.period {
 		return choice, nil
 	}
@@ -157,7 +157,7 @@ func (c *apicurioConverter) choose(ctx context.Context, q apicurioQuery) (apicur
 		return choice, err
 	}
 	choice.at = time.Now()
-	c.choices.PutSized(q, choice, len(q.schema.Text)+len(choice.text), bounded.Limit{Entries: maxPlaces, Bytes: maxApicurioBytes})
+	bounded.PutSized(&c.choices, q, choice, len(q.schema.Text)+len(choice.text), bounded.Limit{Entries: maxPlaces, Bytes: maxApicurioBytes})
 	return choice, nil
 }
 
@@ -235,7 +235,7 @@ func (c *apicurioConverter) Decode(at *serde.Site, b []byte) (v connect.Value, e
 }
 
 func (c *apicurioConverter) reader(ctx context.Context, id apicurio.ID) (decodeFunc, error) {
-	if decode, found := c.readers.Get(id); found {
+	if decode, found := bounded.Get(&c.readers, id); found {
 		return decode, nil
 	}
 	text, err := c.format.fetch(ctx, c.registry, id)
@@ -246,6 +246,6 @@ func (c *apicurioConverter) reader(ctx context.Context, id apicurio.ID) (decodeF
 	if err != nil {
 		decode = func([]byte) (connect.Value, error) { return connect.Value{}, err }
 	}
-	c.readers.PutSized(id, decode, len(text), bounded.Limit{Entries: maxPlaces, Bytes: maxApicurioBytes})
+	bounded.PutSized(&c.readers, id, decode, len(text), bounded.Limit{Entries: maxPlaces, Bytes: maxApicurioBytes})
 	return decode, nil
 }

@@ -206,14 +206,14 @@ type textCache[T any] struct{ entries bounded.Map[string, T] }
 
 // get passes build a copy of the key, which the result may keep.
 func (c *textCache[T]) get(key string, build func(key string) (T, error)) (T, error) {
-	value, found := c.entries.Get(key)
+	value, found := bounded.Get(&c.entries, key)
 	if found {
 		return value, nil
 	}
 	owned := strings.Clone(key)
 	value, err := build(owned)
 	if err == nil {
-		c.entries.Put(owned, value, maxCached)
+		bounded.Put(&c.entries, owned, value, maxCached)
 	}
 	return value, err
 }

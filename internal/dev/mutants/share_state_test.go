@@ -90,8 +90,8 @@ var shareStateFaults = []fault{
 		name:      "log_is_pruned_to_an_uncommitted_snapshot",
 		invariant: shareShardDir + " 5",
 		file:      shareShardDir + "/maintenance.go",
-		is:        "range c.entries.AllCommitted() {",
-		becomes:   "range map[bool]func(func(sharestate.Key, entry) bool){false: c.entries.AllCommitted(), true: c.entries.All()}[PLANTED] {",
+		is:        "range timeline.AllCommitted(c.entries) {",
+		becomes:   "range map[bool]func(func(sharestate.Key, entry) bool){false: timeline.AllCommitted(c.entries), true: timeline.All(c.entries)}[PLANTED] {",
 		test:      "TestSnapshotThatIsNotCommittedMakesNothingObsolete",
 	},
 	{

@@ -55,7 +55,7 @@ type cache struct {
 // is 0. An expired result is used for another ttl if the registry is unavailable.
 func (c *cache) get(key cacheKey, ttl time.Duration, load func() (*Schema, error)) (*Schema, error) {
 	c.mu.RLock()
-	entry, found := c.entries.Get(key)
+	entry, found := bounded.Get(&c.entries, key)
 	c.mu.RUnlock()
 	if found && (entry.expires.IsZero() || time.Now().Before(entry.expires)) {
 		return entry.schema, nil
@@ -84,5 +84,5 @@ func (c *cache) get(key cacheKey, ttl time.Duration, load func() (*Schema, error
 func (c *cache) put(key cacheKey, entry cacheEntry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.entries.PutSized(key, entry, entry.bytes, bounded.Limit{Bytes: maxCachedBytes})
+	bounded.PutSized(&c.entries, key, entry, entry.bytes, bounded.Limit{Bytes: maxCachedBytes})
 }

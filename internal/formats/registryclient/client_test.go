@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"barnabas/client"
+	"barnabas/internal/base/bounded"
 	"barnabas/internal/formats/schemas"
 	"barnabas/internal/services/registry/registrytest"
 	"barnabas/internal/testnode"
@@ -112,8 +113,8 @@ func TestTheCacheIsBounded(t *testing.T) {
 	for i := range int32(100) {
 		c.put(cacheKey{number: i}, cacheEntry{bytes: maxCachedBytes / 8})
 	}
-	if _, ok := c.entries.Get(cacheKey{number: 99}); !ok || c.entries.Len() != 8 {
-		t.Errorf("%d entries; has the newest: %t", c.entries.Len(), ok)
+	if _, ok := bounded.Get(&c.entries, cacheKey{number: 99}); !ok || bounded.Len(&c.entries) != 8 {
+		t.Errorf("%d entries; has the newest: %t", bounded.Len(&c.entries), ok)
 	}
 }
 

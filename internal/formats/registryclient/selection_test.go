@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/bounded"
 	"barnabas/internal/formats/schemas"
 )
 
@@ -70,7 +71,7 @@ func TestAnExpiredEntryIsUsedOnlyWhileTheRegistryIsUnavailable(t *testing.T) {
 	c, _ := recording(t)
 	old, err := c.ByVersion(t.Context(), "a", Latest)
 	key := cacheKey{kind: byVersion, subject: "a", number: Latest}
-	if entry, _ := c.cache.entries.Get(key); err != nil || entry.expires.IsZero() || time.Until(entry.expires) > latestTTL {
+	if entry, _ := bounded.Get(&c.cache.entries, key); err != nil || entry.expires.IsZero() || time.Until(entry.expires) > latestTTL {
 		t.Fatalf("the latest version is cached until %v (%v)", entry.expires, err)
 	}
 	for failure, want := range map[error]*Schema{ErrUnavailable: old, &Error{Status: 404}: nil} {

@@ -40,7 +40,7 @@ type cacheKey struct {
 // Credential returns the SCRAM credential of a token, without an identity.
 func (c *Cache) Credential(h scram.Hash, id string) (scram.Credential, error) {
 	c.mu.Lock()
-	credential, ok := c.cached.Get(cacheKey{hash: h, id: id})
+	credential, ok := bounded.Get(&c.cached, cacheKey{hash: h, id: id})
 	c.mu.Unlock()
 	if ok {
 		return credential, nil
@@ -54,6 +54,6 @@ func (c *Cache) Credential(h scram.Hash, id string) (scram.Credential, error) {
 	credential.StoredKey, credential.ServerKey = h.Keys(salted)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.cached.Put(cacheKey{hash: h, id: id}, credential, maxCached)
+	bounded.Put(&c.cached, cacheKey{hash: h, id: id}, credential, maxCached)
 	return credential, nil
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/protocol/kafka"
 
@@ -79,9 +80,9 @@ func RefusedCommit(req *kmsg.OffsetCommitRequest, code kafka.ErrorCode) *kmsg.Of
 // made by its first offset, if it comes without a member. Where each partition has to
 // be looked at, stale says how.
 func (c *Core) mayCommit(now time.Time, req *kmsg.OffsetCommitRequest) (stale *staleCommit, code kafka.ErrorCode) {
-	e, ok := c.groups.Get(req.Group)
+	e, ok := timeline.Get(c.groups, req.Group)
 	switch {
-	case !ok && req.Generation < 0 && c.groups.Len() < maxGroups:
+	case !ok && req.Generation < 0 && timeline.Len(c.groups) < maxGroups:
 		return nil, kafka.ErrNone
 	case !ok && req.Generation < 0:
 		return nil, kafka.ErrCoordinatorNotAvailable

@@ -3,6 +3,7 @@ package group
 import (
 	"time"
 
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/consumergroup"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/protocol/kafka"
@@ -46,13 +47,13 @@ func (c *Core) CommitInTransaction(now time.Time, r TransactionalCommit, reply f
 // is not checked: clients before KIP-447 do not.
 func (c *Core) mayCommitInTransaction(r *TransactionalCommit) kafka.ErrorCode {
 	req := r.Offsets
-	e, ok := c.groups.Get(req.Group)
+	e, ok := timeline.Get(c.groups, req.Group)
 	switch {
 	case !ok && req.Generation >= 0 && r.ByIDs:
 		return kafka.ErrGroupIDNotFound
 	case !ok && req.Generation >= 0:
 		return kafka.ErrIllegalGeneration
-	case !ok && c.groups.Len() >= maxGroups:
+	case !ok && timeline.Len(c.groups) >= maxGroups:
 		return kafka.ErrCoordinatorNotAvailable
 	case !ok:
 		return kafka.ErrNone

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/assign"
 	"barnabas/internal/broker/coordinator/consumergroup"
 	"barnabas/internal/broker/coordinator/machine"
@@ -261,7 +262,7 @@ func (h *consumerOp) subscribe(old, next *consumergroup.Member) (changed bool, r
 		return false, nil
 	}
 	before := h.preferred()
-	if held, _ := h.c.consumerBytes.Get(struct{}{}); next.Bytes() > old.Bytes() && held+next.Bytes() > maxHeldBytes {
+	if held, _ := timeline.Get(h.c.consumerBytes, struct{}{}); next.Bytes() > old.Bytes() && held+next.Bytes() > maxHeldBytes {
 		return false, refusef(kafka.ErrGroupMaxSizeReached, "The coordinator has reached its limit on the size of subscriptions.")
 	}
 	known := h.draft.Member(next.ID)

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/assign"
 	"barnabas/internal/broker/coordinator/consumergroup"
 	"barnabas/internal/protocol/kafka"
@@ -13,7 +14,7 @@ import (
 func (c *Core) DescribeConsumer(id string) kmsg.ConsumerGroupDescribeResponseGroup {
 	resp := kmsg.NewConsumerGroupDescribeResponseGroup()
 	resp.Group, resp.AuthorizedOperations = id, noOperations
-	e, ok := c.groups.GetCommitted(id)
+	e, ok := timeline.GetCommitted(c.groups, id)
 	if !ok || e.consumer == nil {
 		text := "Group " + id + " not found."
 		if ok {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/consumergroup"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/protocol/kafka"
@@ -13,7 +14,7 @@ import (
 
 // leave takes out a member that leaves: a static one may say that it will be back.
 func (h *consumerOp) leave(req *kmsg.ConsumerGroupHeartbeatRequest) (*kmsg.ConsumerGroupHeartbeatResponse, *refusal) {
-	e, ok := h.c.groups.Get(req.Group)
+	e, ok := timeline.Get(h.c.groups, req.Group)
 	switch {
 	case !ok:
 		return nil, refusef(kafka.ErrGroupIDNotFound, "Group %s not found.", short(req.Group))

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/consumergroup"
 	"barnabas/internal/protocol/kafka"
 
@@ -11,13 +12,13 @@ import (
 // its id away, one with members is converted (KIP-848, online migration).
 func (h *consumerOp) open(id string, create bool) *refusal {
 	c := h.c
-	e, ok := c.groups.Get(id)
+	e, ok := timeline.Get(c.groups, id)
 	switch {
 	case ok && e.consumer != nil:
 		h.draft = consumergroup.Begin(e.consumer)
 	case !ok && !create:
 		return refusef(kafka.ErrGroupIDNotFound, "Consumer group %s not found.", short(id))
-	case !ok && c.groups.Len() >= maxGroups:
+	case !ok && timeline.Len(c.groups) >= maxGroups:
 		return &refusal{code: kafka.ErrCoordinatorNotAvailable}
 	case !ok:
 		h.draft = consumergroup.Begin(consumergroup.New(id))

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/assign"
 	"barnabas/internal/broker/coordinator/consumergroup"
 	"barnabas/internal/protocol/kafka"
@@ -420,7 +421,7 @@ func (s *sailor) answer(req *kmsg.ConsumerGroupHeartbeatRequest, resp *kmsg.Cons
 
 // inGroup says whether the coordinator still counts on the member.
 func (s *sailor) inGroup() bool {
-	e, ok := s.groups.Get("g")
+	e, ok := timeline.Get(s.groups, "g")
 	if !ok || e.consumer == nil {
 		return false
 	}
@@ -430,7 +431,7 @@ func (s *sailor) inGroup() bool {
 
 // check holds what the coordinator knows against what must be.
 func (f *fleet) check() {
-	if e, ok := f.groups.Get("g"); ok && e.consumer != nil {
+	if e, ok := timeline.Get(f.groups, "g"); ok && e.consumer != nil {
 		owner := map[kafka.TopicPartition]string{}
 		for m := range e.consumer.Members() {
 			if m.Epoch > e.consumer.Epoch {
@@ -451,7 +452,7 @@ func (f *fleet) check() {
 	}
 	f.checkAway()
 	f.checkRevoked()
-	if e, ok := f.groups.GetCommitted("g"); ok && e.consumer != nil {
+	if e, ok := timeline.GetCommitted(f.groups, "g"); ok && e.consumer != nil {
 		if e.consumer.Epoch < f.epoch {
 			f.failf("epoch %d after %d", e.consumer.Epoch, f.epoch)
 		}
@@ -543,7 +544,7 @@ func (f *fleet) quiet() {
 
 // converged holds what members know against what there is.
 func (f *fleet) converged() {
-	e, ok := f.groups.Get("g")
+	e, ok := timeline.Get(f.groups, "g")
 	alive := f.alive()
 	if len(alive) == 0 {
 		return

@@ -277,7 +277,7 @@ func (c *Core) fire(now time.Time, t *timer) machine.Decision {
 // else is on its way to the log is answered by its decisions, which the runtime ends
 // then.
 func (c *Core) Unload(err kafka.ErrorCode) {
-	for _, e := range c.groups.All() {
+	for _, e := range timeline.All(c.groups) {
 		if e.classic != nil {
 			c.dissolve(e.classic, err)
 		}
@@ -287,7 +287,7 @@ func (c *Core) Unload(err kafka.ErrorCode) {
 // ids are the ids of all classic, consumer and streams groups, in order.
 func (c *Core) ids() []string {
 	var ids []string
-	for id, e := range c.groups.All() {
+	for id, e := range timeline.All(c.groups) {
 		if e.share == nil {
 			ids = append(ids, id)
 		}
@@ -298,7 +298,7 @@ func (c *Core) ids() []string {
 
 // consumer finds a consumer group by its id, nil if there is none.
 func (c *Core) consumer(id string) *consumergroup.Group {
-	if e, ok := c.groups.Get(id); ok {
+	if e, ok := timeline.Get(c.groups, id); ok {
 		return e.consumer
 	}
 	return nil
@@ -306,7 +306,7 @@ func (c *Core) consumer(id string) *consumergroup.Group {
 
 // classic finds a classic group by its id, nil if there is none.
 func (c *Core) classic(id string) *classicGroup {
-	if e, ok := c.groups.Get(id); ok {
+	if e, ok := timeline.Get(c.groups, id); ok {
 		return e.classic
 	}
 	return nil

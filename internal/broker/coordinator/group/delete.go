@@ -1,13 +1,14 @@
 package group
 
 import (
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/protocol/kafka"
 )
 
 // Delete serves one group of DeleteGroups: an empty group goes with all its offsets.
 func (c *Core) Delete(group string, reply func(kafka.ErrorCode)) machine.Decision {
-	e, ok := c.groups.Get(group)
+	e, ok := timeline.Get(c.groups, group)
 	code := kafka.ErrNone
 	switch {
 	case !ok:

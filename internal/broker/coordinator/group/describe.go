@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"barnabas/internal/base/sorting"
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/streamsgroup"
 	"barnabas/internal/protocol/kafka"
 
@@ -16,7 +17,7 @@ import (
 func (c *Core) Describe(version int16, group string) kmsg.DescribeGroupsResponseGroup {
 	resp := kmsg.NewDescribeGroupsResponseGroup()
 	resp.Group, resp.AuthorizedOperations = group, noOperations
-	e, ok := c.groups.GetCommitted(group)
+	e, ok := timeline.GetCommitted(c.groups, group)
 	if !ok || e.classic == nil {
 		resp.State = stateDead.String()
 		if version >= 6 {
@@ -54,7 +55,7 @@ const noOperations = -1 << 31
 func (c *Core) List(states, types []string) []kmsg.ListGroupsResponseGroup {
 	states, types = words(states, strings.TrimSpace), words(types, strings.Clone)
 	var list []kmsg.ListGroupsResponseGroup
-	for id, e := range c.groups.AllCommitted() {
+	for id, e := range timeline.AllCommitted(c.groups) {
 		g := kmsg.NewListGroupsResponseGroup()
 		g.Group = id
 		g.ProtocolType, g.GroupState, g.GroupType = e.listed()
@@ -105,9 +106,9 @@ type CensusKey struct{ Type, State string }
 // Census counts the groups, and the offsets that are committed.
 func (c *Core) Census() (groups Census, offsets int) {
 	groups = Census{}
-	for _, e := range c.groups.AllCommitted() {
+	for _, e := range timeline.AllCommitted(c.groups) {
 		_, state, groupType := e.listed()
 		groups[CensusKey{groupType, state}]++
 	}
-	return groups, c.offsets.values.LenCommitted()
+	return groups, timeline.LenCommitted(c.offsets.values)
 }

@@ -6,6 +6,7 @@ import (
 
 	"barnabas/internal/base/immut"
 	"barnabas/internal/base/sorting"
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/protocol/kafka"
 )
@@ -28,7 +29,7 @@ func (c *Core) expireOffsets(now time.Time) []machine.Decision {
 	var d machine.Decision
 	var gone []string
 	for _, id := range c.ids() {
-		e, _ := c.groups.Get(id)
+		e, _ := timeline.Get(c.groups, id)
 		records, all := c.expired(now, id, e)
 		if all && e.isEmpty() {
 			records = append(records, e.tombstones(id)...)
@@ -50,8 +51,8 @@ func (c *Core) expireOffsets(now time.Time) []machine.Decision {
 // expired are the tombstones of a group's offsets that have expired, and whether
 // those are all that it has.
 func (c *Core) expired(now time.Time, id string, e *entry) (records []machine.Record, all bool) {
-	set, _ := c.offsets.partitions.Get(id)
-	_, open := c.offsets.open.Get(id)
+	set, _ := timeline.Get(c.offsets.partitions, id)
+	_, open := timeline.Get(c.offsets.open, id)
 	if immut.Len(set) == 0 {
 		return nil, !open
 	}
@@ -143,12 +144,12 @@ func (c *Core) deleteOffsetsOfTopics() []machine.Decision {
 		return is
 	}
 	var keys []offsetKey
-	for key, v := range c.offsets.values.All() {
+	for key, v := range timeline.All(c.offsets.values) {
 		if ofDeleted(key, v) {
 			keys = append(keys, key)
 		}
 	}
-	for _, set := range c.offsets.pending.All() {
+	for _, set := range timeline.All(c.offsets.pending) {
 		for key, v := range immut.All(set) {
 			if ofDeleted(key, v) && c.offsets.get(key) == nil {
 				keys = append(keys, key)

@@ -2,6 +2,7 @@ package group
 
 import (
 	"barnabas/internal/base/immut"
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/protocol/kafka"
 
@@ -59,15 +60,15 @@ func RefusedFetch(group string, code kafka.ErrorCode) kmsg.OffsetFetchResponseGr
 
 func (c *Core) entryFor(group string, latest bool) (*entry, bool) {
 	if latest {
-		return c.groups.Get(group)
+		return timeline.Get(c.groups, group)
 	}
-	return c.groups.GetCommitted(group)
+	return timeline.GetCommitted(c.groups, group)
 }
 
 func (c *Core) fetchAll(group string, stable bool) []kmsg.OffsetFetchResponseGroupTopic {
-	set, _ := c.offsets.partitions.GetCommitted(group)
+	set, _ := timeline.GetCommitted(c.offsets.partitions, group)
 	if stable {
-		set, _ = c.offsets.partitions.Get(group)
+		set, _ = timeline.Get(c.offsets.partitions, group)
 	}
 	topics := []kmsg.OffsetFetchResponseGroupTopic{}
 	for tp := range immut.Keys(set) {
@@ -119,7 +120,7 @@ func (c *Core) fetchOne(key offsetKey, stable bool) (p kmsg.OffsetFetchResponseG
 	if stable {
 		v = c.offsets.get(key)
 	} else {
-		v, _ = c.offsets.values.GetCommitted(key)
+		v, _ = timeline.GetCommitted(c.offsets.values, key)
 	}
 	if v != nil {
 		p.Offset, p.LeaderEpoch, p.Metadata = int64(v.offset), int32(v.leaderEpoch), &v.metadata

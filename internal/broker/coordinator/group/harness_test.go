@@ -106,11 +106,11 @@ func (r *rig) leftover() string {
 	r.Pass(time.Hour)
 	r.Now = r.Now.Add(r.settings.OffsetsRetention)
 	r.Pass(2 * r.settings.RetentionCheck)
-	held, _ := r.consumerBytes.Get(struct{}{})
+	held, _ := timeline.Get(r.consumerBytes, struct{}{})
 	for what, n := range map[string]int64{
-		"groups": int64(r.groups.Len()), "groups that are not in the log yet": int64(len(r.fresh)), "groups beside the log": int64(len(r.softGroups)),
-		"offsets": int64(r.offsets.values.Len()), "groups with offsets": int64(r.offsets.partitions.Len()),
-		"transactions": int64(r.offsets.pending.Len()), "groups with transactions": int64(r.offsets.open.Len()),
+		"groups": int64(timeline.Len(r.groups)), "groups that are not in the log yet": int64(len(r.fresh)), "groups beside the log": int64(len(r.softGroups)),
+		"offsets": int64(timeline.Len(r.offsets.values)), "groups with offsets": int64(timeline.Len(r.offsets.partitions)),
+		"transactions": int64(timeline.Len(r.offsets.pending)), "groups with transactions": int64(timeline.Len(r.offsets.open)),
 		"ids that were given away": int64(r.pendingMembers), "bytes of classic members": r.heldBytes, "bytes of members": held,
 		"streams groups beside the log": int64(len(r.streamsGroups)), "bytes of streams groups": r.streamsBytes,
 		"deadlines beside that of offsets": int64(r.timers.Len() - 1),

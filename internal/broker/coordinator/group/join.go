@@ -5,6 +5,7 @@ import (
 	"io"
 	"time"
 
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/protocol/kafka"
 
@@ -49,7 +50,7 @@ func (c *Core) Join(now time.Time, client Client, req *kmsg.JoinGroupRequest, re
 	if code := c.settings.CheckJoin(req); code != kafka.ErrNone {
 		return r.refuse(req.MemberID, code)
 	}
-	e, ok := c.groups.Get(req.Group)
+	e, ok := timeline.Get(c.groups, req.Group)
 	switch {
 	case ok && e.classic != nil:
 		return c.joinGroup(r, e.classic)
@@ -61,7 +62,7 @@ func (c *Core) Join(now time.Time, client Client, req *kmsg.JoinGroupRequest, re
 		return r.refuse(req.MemberID, kafka.ErrInconsistentGroupProtocol)
 	case req.MemberID != "":
 		return r.refuse(req.MemberID, kafka.ErrUnknownMemberID)
-	case c.groups.Len() >= maxGroups:
+	case timeline.Len(c.groups) >= maxGroups:
 		return r.refuse("", kafka.ErrCoordinatorNotAvailable)
 	}
 	g := newClassicGroup(req.Group, now.UnixMilli())

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/protocol/kafka"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -583,7 +584,7 @@ func (c *client) commitOne(tp kafka.TopicPartition, position int64) {
 
 // checkCommitted checks that what was told to be committed is.
 func (w *world) checkCommitted(tp kafka.TopicPartition) {
-	v, ok := w.offsets.values.GetCommitted(offsetKey{"g", tp})
+	v, ok := timeline.GetCommitted(w.offsets.values, offsetKey{"g", tp})
 	if !ok || int64(v.offset) < w.committed[tp] {
 		w.failf("%s is %v, %d was committed", tp, v, w.committed[tp])
 	}

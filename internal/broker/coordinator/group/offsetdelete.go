@@ -1,6 +1,7 @@
 package group
 
 import (
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/protocol/kafka"
 
@@ -11,7 +12,7 @@ import (
 // subscribed to. The topics have been looked up.
 func (c *Core) DeleteOffsets(req *kmsg.OffsetDeleteRequest, reply func(*kmsg.OffsetDeleteResponse)) machine.Decision {
 	resp := kmsg.NewPtrOffsetDeleteResponse()
-	e, ok := c.groups.Get(req.Group)
+	e, ok := timeline.Get(c.groups, req.Group)
 	code := kafka.ErrNone
 	switch {
 	case req.Group == "":

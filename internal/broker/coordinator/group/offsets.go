@@ -59,38 +59,38 @@ func newOffsetStore(r *timeline.Registry) *offsetStore {
 }
 
 func (s *offsetStore) get(key offsetKey) *committed {
-	v, _ := s.values.Get(key)
+	v, _ := timeline.Get(s.values, key)
 	return v
 }
 
 func (s *offsetStore) set(key offsetKey, v *committed) {
-	if _, known := s.values.Get(key); !known {
-		set, ok := s.partitions.Get(key.group)
+	if _, known := timeline.Get(s.values, key); !known {
+		set, ok := timeline.Get(s.partitions, key.group)
 		if !ok {
 			set = immut.New[kafka.TopicPartition, struct{}](kafka.TopicPartition.Compare)
 		}
 		immut.Set(&set, immut.NewOwner(), key.TopicPartition, struct{}{})
-		s.partitions.Set(key.group, set)
+		timeline.Set(s.partitions, key.group, set)
 	}
-	s.values.Set(key, v)
+	timeline.Set(s.values, key, v)
 }
 
 // remove takes an offset out, and what transactions that have not ended have of it.
 func (s *offsetStore) remove(key offsetKey) {
-	if _, known := s.values.Get(key); known {
-		s.values.Delete(key)
-		set, _ := s.partitions.Get(key.group)
+	if _, known := timeline.Get(s.values, key); known {
+		timeline.Delete(s.values, key)
+		set, _ := timeline.Get(s.partitions, key.group)
 		immut.Delete(&set, immut.NewOwner(), key.TopicPartition)
 		if immut.Len(set) == 0 {
-			s.partitions.Delete(key.group)
+			timeline.Delete(s.partitions, key.group)
 		} else {
-			s.partitions.Set(key.group, set)
+			timeline.Set(s.partitions, key.group, set)
 		}
 	}
-	open, _ := s.open.Get(key.group)
+	open, _ := timeline.Get(s.open, key.group)
 	for id := range immut.Keys(open) {
-		if set, ok := s.pending.Get(id); ok && immut.Delete(&set, immut.NewOwner(), key) {
-			s.pending.Set(id, set)
+		if set, ok := timeline.Get(s.pending, id); ok && immut.Delete(&set, immut.NewOwner(), key) {
+			timeline.Set(s.pending, id, set)
 			if !hasGroup(set, key.group) {
 				s.closeFor(key.group, id)
 			}
@@ -108,30 +108,30 @@ func hasGroup(set pendingSet, group string) bool {
 
 // setPending keeps an offset until the transaction ends.
 func (s *offsetStore) setPending(id kafka.ProducerID, key offsetKey, v *committed) {
-	set, ok := s.pending.Get(id)
+	set, ok := timeline.Get(s.pending, id)
 	if !ok {
 		set = immut.New[offsetKey, *committed](compareKeys)
 	}
 	immut.Set(&set, immut.NewOwner(), key, v)
-	s.pending.Set(id, set)
-	open, ok := s.open.Get(key.group)
+	timeline.Set(s.pending, id, set)
+	open, ok := timeline.Get(s.open, key.group)
 	if !ok {
 		open = immut.New[kafka.ProducerID, struct{}](cmp.Compare[kafka.ProducerID])
 	}
 	if _, known := immut.Get(open, id); !known {
 		immut.Set(&open, immut.NewOwner(), id, struct{}{})
-		s.open.Set(key.group, open)
+		timeline.Set(s.open, key.group, open)
 	}
 }
 
 // end ends a transaction. Of an offset that was also committed without it, the
 // later record counts.
 func (s *offsetStore) end(id kafka.ProducerID, commit bool) {
-	set, ok := s.pending.Get(id)
+	set, ok := timeline.Get(s.pending, id)
 	if !ok {
 		return
 	}
-	s.pending.Delete(id)
+	timeline.Delete(s.pending, id)
 	for key, v := range immut.All(set) {
 		s.closeFor(key.group, id)
 		if old := s.get(key); commit && (old == nil || v.record > old.record) {
@@ -141,25 +141,25 @@ func (s *offsetStore) end(id kafka.ProducerID, commit bool) {
 }
 
 func (s *offsetStore) closeFor(group string, id kafka.ProducerID) {
-	open, ok := s.open.Get(group)
+	open, ok := timeline.Get(s.open, group)
 	if !ok || !immut.Delete(&open, immut.NewOwner(), id) {
 		return
 	}
 	if immut.Len(open) == 0 {
-		s.open.Delete(group)
+		timeline.Delete(s.open, group)
 	} else {
-		s.open.Set(group, open)
+		timeline.Set(s.open, group, open)
 	}
 }
 
 // isPending says whether a transaction that has not ended has an offset of key.
 func (s *offsetStore) isPending(key offsetKey) bool {
-	open, ok := s.open.Get(key.group)
+	open, ok := timeline.Get(s.open, key.group)
 	if !ok {
 		return false
 	}
 	for id := range immut.Keys(open) {
-		if set, ok := s.pending.Get(id); ok {
+		if set, ok := timeline.Get(s.pending, id); ok {
 			if _, is := immut.Get(set, key); is {
 				return true
 			}
@@ -171,13 +171,13 @@ func (s *offsetStore) isPending(key offsetKey) bool {
 // ofGroup are all offsets of a group, with those that are only pending, in order.
 func (s *offsetStore) ofGroup(group string) []offsetKey {
 	var keys []offsetKey
-	set, _ := s.partitions.Get(group)
+	set, _ := timeline.Get(s.partitions, group)
 	for tp := range immut.Keys(set) {
 		keys = append(keys, offsetKey{group, tp})
 	}
-	open, _ := s.open.Get(group)
+	open, _ := timeline.Get(s.open, group)
 	for id := range immut.Keys(open) {
-		pending, _ := s.pending.Get(id)
+		pending, _ := timeline.Get(s.pending, id)
 		for key := range immut.Keys(pending) {
 			if key.group == group && s.get(key) == nil {
 				keys = append(keys, key)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"barnabas/internal/base/immut"
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/consumergroup"
 	"barnabas/internal/broker/coordinator/lag"
 	"barnabas/internal/broker/coordinator/streamsgroup"
@@ -25,16 +26,16 @@ type Progress struct {
 // groups that lag.Fit takes. left is the number of offsets that are not told.
 func (c *Core) Progress(limit int, tell func(Progress)) (left int) {
 	var groups iter.Seq[lag.Holding] = c.holdings
-	if c.offsets.values.LenCommitted() > limit {
+	if timeline.LenCommitted(c.offsets.values) > limit {
 		chosen, dropped := lag.Fit(groups, limit)
 		left, groups = dropped, slices.Values(chosen)
 	}
 	for holding := range groups {
 		members, stable := c.membership(holding.Group)
 		alive := stable && members > 0
-		partitions, _ := c.offsets.partitions.GetCommitted(holding.Group)
+		partitions, _ := timeline.GetCommitted(c.offsets.partitions, holding.Group)
 		for tp := range immut.Keys(partitions) {
-			v, _ := c.offsets.values.GetCommitted(offsetKey{holding.Group, tp})
+			v, _ := timeline.GetCommitted(c.offsets.values, offsetKey{holding.Group, tp})
 			tell(Progress{Group: holding.Group, TopicPartition: tp, Committed: v.offset, Alive: alive, Members: holding.Members})
 		}
 	}
@@ -43,7 +44,7 @@ func (c *Core) Progress(limit int, tell func(Progress)) (left int) {
 
 // holdings are the groups that have committed an offset.
 func (c *Core) holdings(yield func(lag.Holding) bool) {
-	for id, partitions := range c.offsets.partitions.AllCommitted() {
+	for id, partitions := range timeline.AllCommitted(c.offsets.partitions) {
 		members, _ := c.membership(id)
 		if !yield(lag.Holding{Group: id, Partitions: immut.Len(partitions), Members: members > 0}) {
 			return
@@ -57,10 +58,10 @@ func (c *Core) membership(id string) (members int, stable bool) {
 	if g := c.classic(id); g != nil {
 		return g.size(), g.state == stateStable
 	}
-	if e, ok := c.groups.GetCommitted(id); ok && e.consumer != nil {
+	if e, ok := timeline.GetCommitted(c.groups, id); ok && e.consumer != nil {
 		return e.consumer.Size(), e.consumer.State() == consumergroup.StateStable
 	}
-	if e, ok := c.groups.GetCommitted(id); ok && e.streams != nil {
+	if e, ok := timeline.GetCommitted(c.groups, id); ok && e.streams != nil {
 		return e.streams.Size(), e.streams.State() == streamsgroup.StateStable
 	}
 	return 0, false
@@ -72,13 +73,13 @@ func (c *Core) Membership(id string) (state string, members int) {
 	if g := c.classic(id); g != nil {
 		return g.state.String(), g.size()
 	}
-	if e, ok := c.groups.GetCommitted(id); ok && e.consumer != nil {
+	if e, ok := timeline.GetCommitted(c.groups, id); ok && e.consumer != nil {
 		return e.consumer.State(), e.consumer.Size()
 	}
-	if e, ok := c.groups.GetCommitted(id); ok && e.share != nil {
+	if e, ok := timeline.GetCommitted(c.groups, id); ok && e.share != nil {
 		return e.share.State(), e.share.Size()
 	}
-	if e, ok := c.groups.GetCommitted(id); ok && e.streams != nil {
+	if e, ok := timeline.GetCommitted(c.groups, id); ok && e.streams != nil {
 		return e.streams.State(), e.streams.Size()
 	}
 	return "", 0

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/consumergroup"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/broker/coordinator/sharegroup"
@@ -72,8 +73,8 @@ func (c *Core) replayOffset(r machine.Replayed, key offsetKey, v *grouprec.Offse
 		c.offsets.remove(key)
 		return
 	}
-	if _, ok := c.groups.Get(key.group); !ok {
-		c.groups.Set(key.group, &entry{classic: newClassicGroup(key.group, r.Timestamp.UnixMilli())})
+	if _, ok := timeline.Get(c.groups, key.group); !ok {
+		timeline.Set(c.groups, key.group, &entry{classic: newClassicGroup(key.group, r.Timestamp.UnixMilli())})
 	}
 	value := &committed{
 		offset: v.Offset, leaderEpoch: v.LeaderEpoch, metadata: v.Metadata, commitMs: v.CommitTimestamp,
@@ -94,14 +95,14 @@ func (c *Core) replayGroup(id string, v *grouprec.GroupMetadataValue) {
 	}
 	switch {
 	case v == nil:
-		c.groups.Delete(id)
+		timeline.Delete(c.groups, id)
 	case c.fresh[id] != nil:
-		c.groups.Set(id, &entry{classic: c.fresh[id]})
+		timeline.Set(c.groups, id, &entry{classic: c.fresh[id]})
 		delete(c.fresh, id)
 	case !c.loaded:
 		g := loadGroup(id, v)
 		c.heldBytes += g.bytes()
-		c.groups.Set(id, &entry{classic: g})
+		timeline.Set(c.groups, id, &entry{classic: g})
 	}
 }
 
@@ -119,18 +120,18 @@ func (c *Core) replayConsumer(key, value grouprec.Message) {
 	before := g.Bytes()
 	if g = g.Apply(key, value); g == nil {
 		c.holdConsumer(-before)
-		c.groups.Delete(id)
+		timeline.Delete(c.groups, id)
 		return
 	}
 	if by := g.Bytes() - before; by != 0 {
 		c.holdConsumer(by)
 	}
-	c.groups.Set(id, &entry{consumer: g})
+	timeline.Set(c.groups, id, &entry{consumer: g})
 }
 
 func (c *Core) holdConsumer(by int64) {
-	held, _ := c.consumerBytes.Get(struct{}{})
-	c.consumerBytes.Set(struct{}{}, held+by)
+	held, _ := timeline.Get(c.consumerBytes, struct{}{})
+	timeline.Set(c.consumerBytes, struct{}{}, held+by)
 }
 
 // bytes is what the members' protocols hold.

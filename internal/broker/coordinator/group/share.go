@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/consumergroup"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/broker/coordinator/sharegroup"
@@ -28,7 +29,7 @@ type ShareSettings struct {
 
 // share returns the share group with that id, or nil.
 func (c *Core) share(id string) *sharegroup.Group {
-	if e, ok := c.groups.Get(id); ok {
+	if e, ok := timeline.Get(c.groups, id); ok {
 		return e.share
 	}
 	return nil
@@ -36,7 +37,7 @@ func (c *Core) share(id string) *sharegroup.Group {
 
 // findShare returns the share group with that id, or the reason why there is none.
 func (c *Core) findShare(id string) (*sharegroup.Group, *refusal) {
-	e, ok := c.groups.Get(id)
+	e, ok := timeline.Get(c.groups, id)
 	return shareOf(id, e, ok)
 }
 
@@ -53,10 +54,10 @@ func shareOf(id string, e *entry, exists bool) (*sharegroup.Group, *refusal) {
 // findOrCreateShare is findShare, but returns a new group if the id is free. A share group never
 // takes the id of another type of group, not even of an empty one.
 func (c *Core) findOrCreateShare(id string) (*sharegroup.Group, *refusal) {
-	if _, taken := c.groups.Get(id); taken {
+	if _, taken := timeline.Get(c.groups, id); taken {
 		return c.findShare(id)
 	}
-	if c.groups.Len() >= maxGroups {
+	if timeline.Len(c.groups) >= maxGroups {
 		return nil, &refusal{code: kafka.ErrCoordinatorNotAvailable}
 	}
 	return sharegroup.New(id), nil
@@ -75,13 +76,13 @@ func (c *Core) replayShare(key, value grouprec.Message) {
 	next := g.Apply(key, value)
 	if next == nil {
 		c.holdConsumer(-g.Bytes())
-		c.groups.Delete(id)
+		timeline.Delete(c.groups, id)
 		return
 	}
 	if by := next.Bytes() - g.Bytes(); by != 0 {
 		c.holdConsumer(by)
 	}
-	c.groups.Set(id, &entry{share: next})
+	timeline.Set(c.groups, id, &entry{share: next})
 }
 
 // shareHeartbeat returns the response that refuses a ShareGroupHeartbeat.
@@ -167,7 +168,7 @@ func (c *Core) admitShare(req *kmsg.ShareGroupHeartbeatRequest) (*sharegroup.Gro
 	if epoch == sharegroup.EpochJoining {
 		find = c.findOrCreateShare
 	}
-	if _, exists := c.groups.Get(req.GroupID); !exists && epoch > 0 {
+	if _, exists := timeline.Get(c.groups, req.GroupID); !exists && epoch > 0 {
 		return nil, refusef(kafka.ErrGroupIDNotFound, "Share group %s not found.", short(req.GroupID))
 	}
 	g, r := find(req.GroupID)
@@ -241,7 +242,7 @@ func (op *shareOp) updateMember(old *sharegroup.Member, client Client, req *kmsg
 	if old != nil && next.SameMetadata(old) {
 		return "", nil
 	}
-	held, _ := op.c.consumerBytes.Get(struct{}{})
+	held, _ := timeline.Get(op.c.consumerBytes, struct{}{})
 	if growth := next.Bytes() - old.Bytes(); growth > 0 && held+growth > maxHeldBytes {
 		return "", refusef(kafka.ErrGroupMaxSizeReached, "The coordinator has reached its limit on the size of subscriptions.")
 	}

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/sharegroup"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -10,7 +11,7 @@ import (
 func (c *Core) DescribeShare(id string) kmsg.ShareGroupDescribeResponseGroup {
 	resp := kmsg.NewShareGroupDescribeResponseGroup()
 	resp.GroupID = id
-	e, ok := c.groups.GetCommitted(id)
+	e, ok := timeline.GetCommitted(c.groups, id)
 	g, r := shareOf(id, e, ok)
 	if r != nil {
 		resp.ErrorCode = int16(r.code)
@@ -38,7 +39,7 @@ func (c *Core) DescribeShare(id string) kmsg.ShareGroupDescribeResponseGroup {
 // SharePartitions returns the initialized partitions of a share group from the committed state.
 // It returns none if id is not a share group.
 func (c *Core) SharePartitions(id string) sharegroup.Set {
-	if e, ok := c.groups.GetCommitted(id); ok && e.share != nil {
+	if e, ok := timeline.GetCommitted(c.groups, id); ok && e.share != nil {
 		return e.share.Partitions.Initialized
 	}
 	return nil

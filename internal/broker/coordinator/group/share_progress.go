@@ -1,10 +1,13 @@
 package group
 
-import "barnabas/internal/broker/coordinator/lag"
+import (
+	"barnabas/internal/base/timeline"
+	"barnabas/internal/broker/coordinator/lag"
+)
 
 // ShareHoldings yields the share groups that have initialized partitions, from the committed state.
 func (c *Core) ShareHoldings(yield func(lag.Holding) bool) {
-	for id, e := range c.groups.AllCommitted() {
+	for id, e := range timeline.AllCommitted(c.groups) {
 		if e.share == nil {
 			continue
 		}

@@ -3,6 +3,7 @@ package group
 import (
 	"time"
 
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/broker/coordinator/sharegroup"
 	"barnabas/internal/protocol/kafka"
@@ -63,7 +64,7 @@ func (c *Core) loadedShares(now time.Time) {
 // shares returns the share groups in the order of their ids.
 func (c *Core) shares() []*sharegroup.Group {
 	byID := map[string]*sharegroup.Group{}
-	for id, e := range c.groups.All() {
+	for id, e := range timeline.All(c.groups) {
 		if e.share != nil {
 			byID[id] = e.share
 		}

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"barnabas/internal/base/sorting"
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/streamsgroup"
 	"barnabas/internal/broker/coordinator/streamsgroup/sticky"
 	"barnabas/internal/broker/coordinator/streamsgroup/topology"
@@ -24,7 +25,7 @@ func (c *Core) DescribeStreams(id string) kmsg.StreamsGroupDescribeResponseGroup
 	resp := kmsg.NewStreamsGroupDescribeResponseGroup()
 	resp.Group = id
 	resp.AuthorizedOperations = noOperations
-	e, ok := c.groups.GetCommitted(id)
+	e, ok := timeline.GetCommitted(c.groups, id)
 	if !ok || e.streams == nil {
 		text := "Group " + short(id) + " not found."
 		if ok {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/streamsgroup"
 	"barnabas/internal/broker/coordinator/streamsgroup/topology"
 	"barnabas/internal/protocol/kafka"
@@ -17,7 +18,7 @@ import (
 func (h *streamsOp) open(req *kmsg.StreamsGroupHeartbeatRequest) *refusal {
 	id := req.Group
 	joins := req.MemberEpoch == streamsgroup.EpochJoining
-	e, ok := h.c.groups.Get(id)
+	e, ok := timeline.Get(h.c.groups, id)
 	switch {
 	case ok && e.streams != nil:
 		h.draft = streamsgroup.Begin(e.streams)
@@ -31,7 +32,7 @@ func (h *streamsOp) open(req *kmsg.StreamsGroupHeartbeatRequest) *refusal {
 		return refusef(kafka.ErrGroupIDNotFound, "Group %s not found.", short(id))
 	case !joins:
 		return refusef(kafka.ErrGroupIDNotFound, "Streams group %s not found.", short(id))
-	case h.c.groups.Len() >= maxGroups:
+	case timeline.Len(h.c.groups) >= maxGroups:
 		return &refusal{code: kafka.ErrCoordinatorNotAvailable}
 	default:
 		h.draft = streamsgroup.Begin(streamsgroup.New(id))

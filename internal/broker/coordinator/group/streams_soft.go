@@ -3,6 +3,7 @@ package group
 import (
 	"time"
 
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/streamsgroup"
 	"barnabas/internal/broker/coordinator/streamsgroup/topology"
 	"barnabas/internal/protocol/grouprec"
@@ -52,7 +53,7 @@ type reportedOffsets struct {
 
 // streams finds a streams group by its id, or returns nil.
 func (c *Core) streams(id string) *streamsgroup.Group {
-	if e, ok := c.groups.Get(id); ok {
+	if e, ok := timeline.Get(c.groups, id); ok {
 		return e.streams
 	}
 	return nil
@@ -73,10 +74,10 @@ func (c *Core) replayStreams(id string, key, value grouprec.Message) {
 	}
 	g = g.Apply(key, value)
 	if g == nil {
-		c.groups.Delete(id)
+		timeline.Delete(c.groups, id)
 		return
 	}
-	c.groups.Set(id, &entry{streams: g})
+	timeline.Set(c.groups, id, &entry{streams: g})
 }
 
 func (c *Core) streamsSoftOf(id string) *streamsSoft {

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -142,7 +143,7 @@ func short(s string) string {
 
 // FeatureOf returns the feature that a share group or a streams group needs, and "" for any other id.
 func (c *Core) FeatureOf(id string) string {
-	switch e, ok := c.groups.Get(id); {
+	switch e, ok := timeline.Get(c.groups, id); {
 	case ok && e.share != nil:
 		return kafka.FeatureShare
 	case ok && e.streams != nil:
@@ -158,7 +159,7 @@ func (c *Core) Why(now time.Time, id string) ([]Rebalance, bool) {
 	var h *history
 	var generation int32
 	var members int
-	e, ok := c.groups.Get(id)
+	e, ok := timeline.Get(c.groups, id)
 	switch {
 	case ok && e.share != nil:
 		h = &c.softShare(id).history

@@ -47,15 +47,15 @@ func (c *counter) Replay(r machine.Replayed) error {
 	}
 	c.last = r.Offset
 	if r.Value == nil {
-		c.numbers.Delete(key)
+		timeline.Delete(c.numbers, key)
 		return nil
 	}
-	was, _ := c.numbers.Get(key)
+	was, _ := timeline.Get(c.numbers, key)
 	n := int64(binary.BigEndian.Uint64(r.Value))
 	if n != was+1 && !strings.HasPrefix(key, "free") {
 		return fmt.Errorf("%s: %d follows %d", key, n, was)
 	}
-	c.numbers.Set(key, n)
+	timeline.Set(c.numbers, key, n)
 	return nil
 }
 
@@ -68,7 +68,7 @@ func (c *counter) Ended(id kafka.ProducerID, epoch kafka.ProducerEpoch, committe
 func (c *counter) Loaded(now time.Time) { c.loadedAt = now }
 func (c *counter) Next() time.Time      { return c.alarm }
 func (c *counter) Unload(code kafka.ErrorCode) {
-	c.unloaded, c.atUnload = code, maps.Collect(c.numbers.All())
+	c.unloaded, c.atUnload = code, maps.Collect(timeline.All(c.numbers))
 }
 
 func (c *counter) Tick(now time.Time) []machine.Decision {
@@ -88,7 +88,7 @@ func numberRecord(key string, n int64) machine.Record {
 
 // increment is the decision that raises a number by one.
 func (c *counter) increment(key string, done func(kafka.ErrorCode)) machine.Decision {
-	n, _ := c.numbers.Get(key)
+	n, _ := timeline.Get(c.numbers, key)
 	return machine.Decision{Records: []machine.Record{numberRecord(key, n+1)}, Done: done}
 }
 
@@ -376,8 +376,8 @@ func (w *world) number(key string) (latest, committed int64) {
 	w.t.Helper()
 	ran := false
 	w.r.Do(0, func(c *counter, _ time.Time) machine.Decision {
-		latest, _ = c.numbers.Get(key)
-		committed, _ = c.numbers.GetCommitted(key)
+		latest, _ = timeline.Get(c.numbers, key)
+		committed, _ = timeline.GetCommitted(c.numbers, key)
 		ran = true
 		return machine.Decision{}
 	}, func(code kafka.ErrorCode) { w.t.Errorf("cannot read: %s", code.String()) })

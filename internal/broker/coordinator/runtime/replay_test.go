@@ -121,7 +121,7 @@ func TestReadWaitsForEveryWriteThatItHasSeen(t *testing.T) {
 func TestFailedWriteDoesNotTakeBackTheMarkerBeforeIt(t *testing.T) {
 	w, l := serving(t, nil)
 	w.do(func(c *counter, _ func(kafka.ErrorCode)) machine.Decision {
-		c.onEnd = func() { c.numbers.Set("ended", 1) }
+		c.onEnd = func() { timeline.Set(c.numbers, "ended", 1) }
 		return machine.Decision{}
 	})
 	w.want(w.mark(kafka.Marker{ProducerID: 7, Commit: true}), "NONE")

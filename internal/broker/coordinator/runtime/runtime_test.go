@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"barnabas/internal/base/testwait"
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
@@ -596,7 +597,7 @@ func TestRealGoroutines(t *testing.T) {
 	})
 	got := make(chan int64, 1)
 	r.Do(0, func(c *counter, _ time.Time) machine.Decision {
-		n, _ := c.numbers.Get("a")
+		n, _ := timeline.Get(c.numbers, "a")
 		got <- n
 		return machine.Decision{}
 	}, func(code kafka.ErrorCode) { t.Errorf("refused: %v", code); got <- 0 })

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
@@ -258,13 +259,13 @@ func (s *simulation) check() {
 	if s.l.high < s.keep() {
 		s.counts["checked behind"]++
 	}
-	if got := maps.Collect(sh.core.numbers.AllCommitted()); !s.committedOnce(got) {
+	if got := maps.Collect(timeline.AllCommitted(sh.core.numbers)); !s.committedOnce(got) {
 		s.t.Fatalf("committed %v, which the log does not have at any batch below %d", got, s.keep())
 	}
 	if sh.batch.open() {
 		return
 	}
-	if got, want := maps.Collect(sh.core.numbers.All()), s.replayed(sh.flights.end, nil); !maps.Equal(got, want) {
+	if got, want := maps.Collect(timeline.All(sh.core.numbers)), s.replayed(sh.flights.end, nil); !maps.Equal(got, want) {
 		s.t.Fatalf("state %v, the log has %v", got, want)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/sharerec"
@@ -98,7 +99,7 @@ func FuzzReplay(f *testing.F) {
 		if r.core.Replay(machine.Replayed{Record: machine.Record{Key: key, Value: value}, Offset: 2}) != nil {
 			return
 		}
-		for key, e := range r.core.entries.All() {
+		for key, e := range timeline.All(r.core.entries) {
 			if !isNormal(e.Batches, e.Start) {
 				t.Fatalf("%+v has batches %v from %d", key, e.Batches, e.Start)
 			}

@@ -67,7 +67,7 @@ func New(o Options) *Core {
 }
 
 // Len returns the number of share partitions.
-func (c *Core) Len() int { return c.entries.Len() }
+func (c *Core) Len() int { return timeline.Len(c.entries) }
 
 // Ended implements machine.Machine. The topic has no transactions.
 func (c *Core) Ended(kafka.ProducerID, kafka.ProducerEpoch, bool) {}

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/sharerec"
 	"barnabas/internal/protocol/sharestate"
@@ -58,7 +59,7 @@ func TestLimits(t *testing.T) {
 		t.Fatal(result)
 	}
 	r.run("write 1 1 0 0 0 1,1,0,1 => INVALID_REQUEST", "write 1 1 0 1 0 1,1,0,1")
-	e, _ := r.core.entries.Get(full.Key)
+	e, _ := timeline.Get(r.core.entries, full.Key)
 	longest := sharestate.Key{Group: strings.Repeat("g", math.MaxInt16)}
 	if record := snapshot(longest, &e); len(record.Key)+len(record.Value) > 1<<20 {
 		t.Errorf("the largest snapshot has %d bytes", len(record.Key)+len(record.Value))

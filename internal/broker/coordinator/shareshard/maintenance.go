@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/sharestate"
@@ -71,7 +72,7 @@ func (c *Core) coldSnapshots(now time.Time) []machine.Record {
 // idle reports whether the last record of every share partition is a cold snapshot. More of
 // them would only make the log grow.
 func (c *Core) idle() bool {
-	for _, e := range c.entries.All() {
+	for _, e := range timeline.All(c.entries) {
 		if e.updates > 0 || e.createdMs == e.writtenMs {
 			return false
 		}
@@ -87,7 +88,7 @@ type keyedEntry struct {
 // oldestFirst returns the selected share partitions in the order of their snapshots.
 func (c *Core) oldestFirst(selected func(sharestate.Key, *entry) bool) []keyedEntry {
 	var list []keyedEntry
-	for key, e := range c.entries.All() {
+	for key, e := range timeline.All(c.entries) {
 		if selected(key, &e) {
 			list = append(list, keyedEntry{key: key, entry: e})
 		}
@@ -110,13 +111,13 @@ func (c *Core) prune() {
 // A snapshot that is not committed can still be lost, so it makes nothing obsolete.
 func (c *Core) firstNeeded() kafka.Offset {
 	first := kafka.NoOffset
-	for _, e := range c.entries.AllCommitted() {
+	for _, e := range timeline.AllCommitted(c.entries) {
 		if first == kafka.NoOffset || e.base < first {
 			first = e.base
 		}
 	}
 	if first == kafka.NoOffset {
-		first, _ = c.deleted.GetCommitted(struct{}{})
+		first, _ = timeline.GetCommitted(c.deleted, struct{}{})
 	}
 	return first
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/sharestate"
 )
@@ -173,7 +174,7 @@ func (h *history) reload() {
 	h.fail()
 	h.restart()
 	for key, p := range h.latest {
-		e, exists := h.core.entries.Get(key)
+		e, exists := timeline.Get(h.core.entries, key)
 		if !exists || e.fence < p.leaderEpoch || e.fence > p.fence {
 			h.t.Fatalf("%+v was loaded as %+v, want %+v", key, e, p)
 		}

@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/sharestate"
@@ -43,7 +44,7 @@ const MaxBatches = 50_000
 
 // Apply decides an operation. It keeps no reference to the operation's batches.
 func (c *Core) Apply(now time.Time, op *Operation, reply Reply) machine.Decision {
-	current, exists := c.entries.Get(op.Key)
+	current, exists := timeline.Get(c.entries, op.Key)
 	refusal := op.validate()
 	if refusal.Code == kafka.ErrNone {
 		refusal = c.admit(op, &current, exists)

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/sharerec"
@@ -93,8 +94,8 @@ func (c *Core) Replay(r machine.Replayed) error {
 		key = sharestate.Key{Group: k.GroupID, TopicID: k.TopicID, Partition: k.Partition}
 	}
 	if r.Value == nil && decoded.Type() == sharerec.TypeShareSnapshot {
-		c.entries.Delete(key)
-		c.deleted.Set(struct{}{}, r.Offset+1)
+		timeline.Delete(c.entries, key)
+		timeline.Set(c.deleted, struct{}{}, r.Offset+1)
 		return nil
 	}
 	value, err := sharerec.DecodeValue(decoded.Type(), r.Value)
@@ -111,8 +112,8 @@ func (c *Core) Replay(r machine.Replayed) error {
 }
 
 func (c *Core) replaySnapshot(key sharestate.Key, v *sharerec.ShareSnapshotValue, offset kafka.Offset) {
-	previous, _ := c.entries.Get(key)
-	c.entries.Set(key, entry{
+	previous, _ := timeline.Get(c.entries, key)
+	timeline.Set(c.entries, key, entry{
 		State: sharestate.State{
 			StateEpoch: v.StateEpoch, LeaderEpoch: v.LeaderEpoch, Start: v.StartOffset, Complete: v.DeliveryCompleteCount,
 			Batches: loadedBatches(v.StateBatches, v.StartOffset),
@@ -125,7 +126,7 @@ func (c *Core) replaySnapshot(key sharestate.Key, v *sharerec.ShareSnapshotValue
 // replayUpdate merges an update into the state. A pruned log can begin with updates whose
 // snapshot is gone; a later snapshot or tombstone then replaces what they build.
 func (c *Core) replayUpdate(key sharestate.Key, v *sharerec.ShareUpdateValue, offset kafka.Offset) {
-	e, exists := c.entries.Get(key)
+	e, exists := timeline.Get(c.entries, key)
 	if !exists {
 		e = entry{State: sharestate.State{Start: sharestate.NoStart}, snapshotEpoch: v.SnapshotEpoch, base: offset}
 	}
@@ -139,5 +140,5 @@ func (c *Core) replayUpdate(key sharestate.Key, v *sharerec.ShareUpdateValue, of
 	e.Complete = v.DeliveryCompleteCount
 	e.Batches = merge(e.Batches, loadedBatches(v.StateBatches, e.Start), e.Start)
 	e.updates++
-	c.entries.Set(key, e)
+	timeline.Set(c.entries, key, e)
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"barnabas/internal/base/immut"
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/protocol/kafka"
 )
@@ -72,7 +73,7 @@ func (c *Core) AddPartitions(now time.Time, r Partitions, answer func(kafka.Erro
 
 // overfull says whether no transaction may grow.
 func (c *Core) overfull() bool {
-	bytes, _ := c.total.Get(struct{}{})
+	bytes, _ := timeline.Get(c.total, struct{}{})
 	return bytes >= maxBytes
 }
 

@@ -108,10 +108,10 @@ func (c *Core) Next() time.Time {
 			next = t
 		}
 	}
-	if c.open.Len() > 0 {
+	if timeline.Len(c.open) > 0 {
 		earlier(c.sweepAt)
 	}
-	if c.ids.Len() > 0 {
+	if timeline.Len(c.ids) > 0 {
 		earlier(c.removeAt)
 	}
 	return next
@@ -152,14 +152,14 @@ func (c *Core) Unload(kafka.ErrorCode) {}
 
 // get is the latest state of an id, nil if it is not known.
 func (c *Core) get(id string) *transaction {
-	t, _ := c.ids.Get(id)
+	t, _ := timeline.Get(c.ids, id)
 	return t
 }
 
 // full says whether the core takes nothing new.
 func (c *Core) full() bool {
-	bytes, _ := c.total.Get(struct{}{})
-	return c.ids.Len() >= maxIDs || bytes >= maxBytes
+	bytes, _ := timeline.Get(c.total, struct{}{})
+	return timeline.Len(c.ids) >= maxIDs || bytes >= maxBytes
 }
 
 // decide is the decision to make the step. done is told what clients are to be told.

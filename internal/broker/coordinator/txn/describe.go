@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"barnabas/internal/base/sorting"
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/protocol/kafka"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,7 +17,7 @@ import (
 func (c *Core) Describe(id string) kmsg.DescribeTransactionsResponseTransactionState {
 	out := kmsg.NewDescribeTransactionsResponseTransactionState()
 	out.TransactionalID = id
-	t, ok := c.ids.GetCommitted(id)
+	t, ok := timeline.GetCommitted(c.ids, id)
 	if !ok {
 		out.ErrorCode = int16(kafka.ErrTransactionalIDNotFound)
 		return out
@@ -84,7 +85,7 @@ func (f *Filter) takes(t *transaction, nowMs int64) bool {
 // (KIP-1152).
 func (c *Core) List(now time.Time, f *Filter) []kmsg.ListTransactionsResponseTransactionState {
 	var list []kmsg.ListTransactionsResponseTransactionState
-	for id, t := range c.ids.AllCommitted() {
+	for id, t := range timeline.AllCommitted(c.ids) {
 		if !f.takes(t, now.UnixMilli()) {
 			continue
 		}
@@ -103,7 +104,7 @@ type Census [len(stateNames)]int
 
 // Census counts the ids.
 func (c *Core) Census() (ids Census) {
-	for _, t := range c.ids.AllCommitted() {
+	for _, t := range timeline.AllCommitted(c.ids) {
 		ids[t.state]++
 	}
 	return ids
@@ -116,9 +117,9 @@ func States() []State {
 
 // Begun says when each transaction began that is under way, or whose markers are.
 func (c *Core) Begun() []time.Time {
-	begun := make([]time.Time, 0, c.open.Len())
-	for id := range c.open.AllCommitted() {
-		t, _ := c.ids.GetCommitted(id)
+	begun := make([]time.Time, 0, timeline.Len(c.open))
+	for id := range timeline.AllCommitted(c.open) {
+		t, _ := timeline.GetCommitted(c.ids, id)
 		begun = append(begun, time.UnixMilli(t.startMs))
 	}
 	return begun
@@ -128,8 +129,8 @@ func (c *Core) Begun() []time.Time {
 // in order of their ids.
 func (c *Core) DescribeOpen(producers []kafka.ProducerID) []kmsg.DescribeTransactionsResponseTransactionState {
 	var list []kmsg.DescribeTransactionsResponseTransactionState
-	for id := range c.open.AllCommitted() {
-		if t, _ := c.ids.GetCommitted(id); slices.Contains(producers, t.producer) {
+	for id := range timeline.AllCommitted(c.open) {
+		if t, _ := timeline.GetCommitted(c.ids, id); slices.Contains(producers, t.producer) {
 			list = append(list, c.Describe(id))
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/protocol/kafka"
 )
@@ -14,7 +15,7 @@ import (
 // says that there are others.
 func (c *Core) abortTimedOut(now time.Time) (decisions []machine.Decision, more bool) {
 	var late []*transaction
-	for id := range c.open.All() {
+	for id := range timeline.All(c.open) {
 		if t := c.get(id); t.timedOut(now) {
 			late = append(late, t)
 		}
@@ -51,7 +52,7 @@ func (c *Core) removeExpired(now time.Time) (decisions []machine.Decision, more 
 		now = time.UnixMilli(at(now, c.settings.Expiration.Milliseconds()))
 	}
 	var old []*transaction
-	for _, t := range c.ids.All() {
+	for _, t := range timeline.All(c.ids) {
 		if t.state.over() && now.UnixMilli()-t.updatedMs >= c.settings.Expiration.Milliseconds() {
 			old = append(old, t)
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/protocol/kafka"
 )
@@ -26,7 +27,7 @@ type Markers struct {
 // been sent yet.
 func (c *Core) sendAll() {
 	var ids []string
-	for id := range c.open.All() {
+	for id := range timeline.All(c.open) {
 		ids = append(ids, id)
 	}
 	slices.Sort(ids)
@@ -42,7 +43,7 @@ func (c *Core) sendCommitted(id string) {
 	if t == nil || !t.state.prepared() || c.sending[id] == t {
 		return
 	}
-	if in, _ := c.ids.GetCommitted(id); in != t {
+	if in, _ := timeline.GetCommitted(c.ids, id); in != t {
 		c.resendAt = time.UnixMilli(max(t.updatedMs, c.tickedMs)).Add(resendInterval)
 		return
 	}

@@ -146,7 +146,7 @@ func (w *world) decided() {
 func (w *world) collect() {
 	for ; w.shownSent < len(w.sent); w.shownSent++ {
 		m := w.sent[w.shownSent]
-		t, _ := w.ids.GetCommitted(m.TransactionalID)
+		t, _ := timeline.GetCommitted(w.ids, m.TransactionalID)
 		if t == nil || !t.state.prepared() || t.producer != m.ProducerID || t.epoch != m.Epoch || t.committed() != m.Commit {
 			w.t.Fatalf("markers %+v are sent while %s", m, t.describe())
 		}
@@ -312,12 +312,12 @@ func (w *world) same() {
 	}
 	states := func(c *Core) string {
 		var all []string
-		for id, t := range c.ids.All() {
+		for id, t := range timeline.All(c.ids) {
 			all = append(all, id+" "+t.describe())
 		}
 		slices.Sort(all)
-		total, _ := c.total.Get(struct{}{})
-		return fmt.Sprint(all, c.open.Len(), total)
+		total, _ := timeline.Get(c.total, struct{}{})
+		return fmt.Sprint(all, timeline.Len(c.open), total)
 	}
 	if a, b := states(w.Core), states(fresh); a != b && w.level > 0 {
 		w.t.Fatalf("in memory %s\nof the log %s", a, b)
@@ -401,7 +401,7 @@ func (w *world) settle() {
 			w.finish(q)
 		}
 	}
-	for id := range w.open.All() {
+	for id := range timeline.All(w.open) {
 		w.t.Fatalf("%s is still open: %s", id, w.get(id).describe())
 	}
 	if len(w.sending) > 0 || len(w.Core.decided) > 0 {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"barnabas/internal/base/immut"
+	"barnabas/internal/base/timeline"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/protocol/kafka"
 
@@ -87,23 +88,23 @@ func (c *Core) Replay(r machine.Replayed) error {
 
 // put makes t the state of an id; nil forgets it.
 func (c *Core) put(id string, t *transaction) {
-	bytes, _ := c.total.Get(struct{}{})
+	bytes, _ := timeline.Get(c.total, struct{}{})
 	if old := c.get(id); old != nil {
 		bytes -= old.bytes()
 	}
 	if t == nil {
-		c.ids.Delete(id)
+		timeline.Delete(c.ids, id)
 	} else {
-		c.ids.Set(id, t)
+		timeline.Set(c.ids, id, t)
 		bytes += t.bytes()
 	}
-	c.total.Set(struct{}{}, bytes)
-	_, wasOpen := c.open.Get(id)
+	timeline.Set(c.total, struct{}{}, bytes)
+	_, wasOpen := timeline.Get(c.open, id)
 	switch isOpen := t != nil && !t.state.over(); {
 	case isOpen && !wasOpen:
-		c.open.Set(id, struct{}{})
+		timeline.Set(c.open, id, struct{}{})
 	case wasOpen && !isOpen:
-		c.open.Delete(id)
+		timeline.Delete(c.open, id)
 	}
 }
 

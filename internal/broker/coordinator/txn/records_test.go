@@ -78,7 +78,7 @@ func TestRecordsThatCannotBeReadAreErrors(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if n := r.ids.Len(); n != 0 {
+	if n := timeline.Len(r.ids); n != 0 {
 		t.Errorf("%d ids", n)
 	}
 }
@@ -104,8 +104,8 @@ func FuzzRead(f *testing.F) {
 		c := New(Options{Registry: timeline.NewRegistry(), Settings: defaults(), TransactionVersion: func() int16 { return 2 }, Send: func(Markers) {}})
 		c.put("a", got)
 		c.put("a", nil)
-		if total, _ := c.total.Get(struct{}{}); total != 0 || c.open.Len() != 0 {
-			t.Fatalf("%d bytes, %d open", total, c.open.Len())
+		if total, _ := timeline.Get(c.total, struct{}{}); total != 0 || timeline.Len(c.open) != 0 {
+			t.Fatalf("%d bytes, %d open", total, timeline.Len(c.open))
 		}
 	})
 }

@@ -67,7 +67,7 @@ func (c *catalog) tableFor(ctx context.Context, records []connect.Record) (*tabl
 
 // describe returns a table as it was at some time since the last call of expire.
 func (c *catalog) describe(ctx context.Context, name tableName) (*table, error) {
-	t, found := c.known.Get(name)
+	t, found := bounded.Get(&c.known, name)
 	if found && t.round == c.round {
 		return t, nil
 	}
@@ -94,7 +94,7 @@ func (c *catalog) describe(ctx context.Context, name tableName) (*table, error) 
 		if found && previous.hadUncheckedInsert {
 			c.warnAboutChangedTypes(previous, t)
 		}
-		c.known.Put(name, t, maxTables)
+		bounded.Put(&c.known, name, t, maxTables)
 	}
 	t.round = c.round
 	return t, nil

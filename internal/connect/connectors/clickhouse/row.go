@@ -318,10 +318,10 @@ func (w *rowWriter) report() error {
 		w.task.NoteAltered(w.record, c.unmatched)
 	}
 	for _, field := range w.ignored {
-		description, found := w.descriptions.Get([2]string{w.table.name.table, field})
+		description, found := bounded.Get(&w.descriptions, [2]string{w.table.name.table, field})
 		if !found {
 			description = fmt.Sprintf("the field %.100q has no column in the table %q that takes values, and is left out", field, w.table.name.table)
-			w.descriptions.Put([2]string{w.table.name.table, strings.Clone(field)}, description, maxDescriptions)
+			bounded.Put(&w.descriptions, [2]string{w.table.name.table, strings.Clone(field)}, description, maxDescriptions)
 		}
 		w.task.NoteAltered(w.record, description)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/base/bounded"
 	"barnabas/internal/connect/connectors/jdbc/dialect"
 	"barnabas/internal/connect/drivers/dbconn"
 )
@@ -26,7 +27,7 @@ func (s *sink) matchTable(ctx context.Context, p *plan) error {
 			return err
 		}
 		if p.keys > 0 {
-			s.lastColumns.Put(s.storedName(p.table), columns, maxKnownTables)
+			bounded.Put(&s.lastColumns, s.storedName(p.table), columns, maxKnownTables)
 		}
 		var ddl string
 		switch {

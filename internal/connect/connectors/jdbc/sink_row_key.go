@@ -2,6 +2,7 @@ package jdbc
 
 import (
 	"barnabas/connect"
+	"barnabas/internal/base/bounded"
 	"barnabas/internal/connect/connectors/jdbc/dialect"
 	"barnabas/internal/connect/convert/textvalue"
 )
@@ -20,7 +21,7 @@ func (s *sink) rowKey(r *connect.Record) string {
 		return ""
 	}
 	table := s.storedName(p.table)
-	columns, _ := s.lastColumns.Get(table)
+	columns, _ := bounded.Get(&s.lastColumns, table)
 	text := []byte(table.String())
 	for i := range p.keys {
 		text = s.appendKeyField(append(text, 0), &p.fields[i], r, columns)

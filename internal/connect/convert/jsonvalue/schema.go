@@ -95,7 +95,7 @@ func (d *Decoder) envelopeSchema() (*connect.Schema, error) {
 	if err := d.skip(0); err != nil {
 		return nil, err
 	}
-	entry, found := c.entries.Get(d.in.Text[start:d.in.Pos])
+	entry, found := bounded.Get(&c.entries, d.in.Text[start:d.in.Pos])
 	if !found {
 		var err error
 		entry.text = strings.Clone(d.in.Text[start:d.in.Pos])
@@ -104,7 +104,7 @@ func (d *Decoder) envelopeSchema() (*connect.Schema, error) {
 			return nil, fmt.Errorf("the envelope's schema is invalid: %w", err)
 		}
 		limit := bounded.Limit{Entries: cmp.Or(d.CacheSize, 1000), Bytes: maxCachedBytes}
-		c.entries.PutSized(entry.text, entry, len(entry.text), limit)
+		bounded.PutSized(&c.entries, entry.text, entry, len(entry.text), limit)
 	}
 	c.last = entry
 	return entry.schema, nil

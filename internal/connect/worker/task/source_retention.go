@@ -8,6 +8,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/connect"
+	"barnabas/internal/base/bounded"
 )
 
 const (
@@ -33,11 +34,11 @@ func (s *source) refreshTimestamp(record *connect.Record) {
 	if record.Timestamp.IsZero() || age <= recentAge {
 		return
 	}
-	known, found := s.retentions.Get(record.Topic)
+	known, found := bounded.Get(&s.retentions, record.Topic)
 	if !found || s.now.Sub(known.readAt) >= retentionRefresh {
 		topic := strings.Clone(record.Topic)
 		known = retention{millis: s.readRetention(topic), readAt: s.now}
-		s.retentions.Put(topic, known, maxTopics)
+		bounded.Put(&s.retentions, topic, known, maxTopics)
 	}
 	if known.millis >= 0 && age.Milliseconds() > known.millis/2 {
 		record.Timestamp = time.Time{}

@@ -39,7 +39,7 @@ func compileFiles(r *backend.Request, files []protofiles.File) (*protofiles.Set,
 	cache := backend.State[compiledSets](r.Session)
 	cache.mu.Lock()
 	defer cache.mu.Unlock()
-	if set, found := cache.sets.Get(key); found {
+	if set, found := bounded.Get(&cache.sets, key); found {
 		return set, nil
 	}
 	if err := r.Context().Err(); err != nil {
@@ -49,7 +49,7 @@ func compileFiles(r *backend.Request, files []protofiles.File) (*protofiles.Set,
 	if err != nil {
 		return nil, httpd.Errorf(400, "The Protobuf definitions cannot be used: %v", err)
 	}
-	cache.sets.PutSized(key, set, protofiles.Size(files), bounded.Limit{Entries: maxCompiledSets, Bytes: protofiles.MaxBytes})
+	bounded.PutSized(&cache.sets, key, set, protofiles.Size(files), bounded.Limit{Entries: maxCompiledSets, Bytes: protofiles.MaxBytes})
 	return set, nil
 }
 

@@ -140,7 +140,7 @@ func (m *keyMatcher) matches(c *candidate) (bool, error) {
 // Comparing the encoded bytes would not do, because one value has several encodings too.
 func (m *keyMatcher) readingFor(of *recordtext.Codec) reading {
 	t := keyType{schema: of.Schema, protobuf: of.Protobuf, message: of.Message}
-	r, known := m.readings.Get(t)
+	r, known := bounded.Get(&m.readings, t)
 	if known {
 		return r
 	}
@@ -151,7 +151,7 @@ func (m *keyMatcher) readingFor(of *recordtext.Codec) reading {
 	if err != nil {
 		r.err = fmt.Errorf("the exact key does not fit the schema of this record's key: %w", err)
 	}
-	m.readings.PutSized(t, r, len(text), bounded.Limit{Entries: maxReadings, Bytes: maxReadingsBytes})
+	bounded.PutSized(&m.readings, t, r, len(text), bounded.Limit{Entries: maxReadings, Bytes: maxReadingsBytes})
 	return r
 }
 

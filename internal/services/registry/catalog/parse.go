@@ -58,7 +58,7 @@ func (c *parseCache) parse(t schemas.Type, text string, sources []schemas.Source
 	}
 	key := string(strconv.AppendBool(h.Sum(nil), stored))
 	c.mu.Lock()
-	schema, found := c.entries.Get(key)
+	schema, found := bounded.Get(&c.entries, key)
 	c.mu.Unlock()
 	if found {
 		return schema, nil
@@ -74,7 +74,7 @@ func (c *parseCache) parse(t schemas.Type, text string, sources []schemas.Source
 	schema, err := parse(t, text, sources)
 	if err == nil && bytes <= maxCachedBytes {
 		c.mu.Lock()
-		c.entries.PutSized(key, schema, max(bytes, minCachedBytes), bounded.Limit{Bytes: maxCachedBytes})
+		bounded.PutSized(&c.entries, key, schema, max(bytes, minCachedBytes), bounded.Limit{Bytes: maxCachedBytes})
 		c.mu.Unlock()
 	}
 	return schema, err

@@ -33,7 +33,7 @@ type cachedVersion struct {
 func (b *Backend) SchemaVersion(ctx context.Context, id int32, subject string) int32 {
 	key := versionKey{id: id, subject: subject}
 	b.mu.Lock()
-	cached, _ := b.versions.Get(key)
+	cached, _ := bounded.Get(&b.versions, key)
 	b.mu.Unlock()
 	if b.registry == nil || time.Now().Before(cached.expires) {
 		return cached.version
@@ -51,6 +51,6 @@ func (b *Backend) SchemaVersion(ctx context.Context, id int32, subject string) i
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.versions.PutSized(key, cached, versionBytes+len(subject), bounded.Limit{Bytes: maxVersionBytes})
+	bounded.PutSized(&b.versions, key, cached, versionBytes+len(subject), bounded.Limit{Bytes: maxVersionBytes})
 	return cached.version
 }

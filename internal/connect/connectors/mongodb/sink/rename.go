@@ -62,7 +62,7 @@ type regexpRenamer struct {
 type fieldPath struct{ path, name string }
 
 func (r *regexpRenamer) rename(path, name string) (string, error) {
-	if renamed, found := r.known.Get(fieldPath{path: path, name: name}); found {
+	if renamed, found := bounded.Get(&r.known, fieldPath{path: path, name: name}); found {
 		return renamed, nil
 	}
 	field := fieldPath{path: strings.Clone(path), name: strings.Clone(name)}
@@ -76,7 +76,7 @@ func (r *regexpRenamer) rename(path, name string) (string, error) {
 			return "", err
 		}
 	}
-	r.known.PutSized(field, renamed, len(path)+len(name)+len(renamed), bounded.Limit{Entries: 4096, Bytes: 1 << 20})
+	bounded.PutSized(&r.known, field, renamed, len(path)+len(name)+len(renamed), bounded.Limit{Entries: 4096, Bytes: 1 << 20})
 	return renamed, nil
 }
 

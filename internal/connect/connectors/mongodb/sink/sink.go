@@ -139,7 +139,7 @@ func (s *sink) documentKey(r *connect.Record) string {
 }
 
 func (s *sink) topic(name string) (t *topic, err error) {
-	if t, known := s.topics.Get(name); known {
+	if t, known := bounded.Get(&s.topics, name); known {
 		return t, nil
 	}
 	name = strings.Clone(name)
@@ -161,7 +161,7 @@ func (s *sink) topic(name string) (t *topic, err error) {
 		}
 	}
 	t = &topic{plan: p}
-	s.topics.Put(name, t, maxTopics)
+	bounded.Put(&s.topics, name, t, maxTopics)
 	return t, nil
 }
 

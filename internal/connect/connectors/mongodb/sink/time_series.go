@@ -9,6 +9,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/x/bsonx/bsoncore"
 
 	"barnabas/connect"
+	"barnabas/internal/base/bounded"
 	"barnabas/internal/base/java/javadate"
 	"barnabas/internal/connect/drivers/mongoconn"
 )
@@ -82,7 +83,7 @@ func (t *timeSeries) millis(v value) (millis int64, ok bool) {
 
 // ensureSeries creates a time series collection, unless it exists. An insert would create an ordinary one.
 func (s *sink) ensureSeries(ctx context.Context, n namespace, t *timeSeries) error {
-	if _, known := s.knownSeries.Get(n); known || t.timeField == "" {
+	if _, known := bounded.Get(&s.knownSeries, n); known || t.timeField == "" {
 		return nil
 	}
 	kind, err := s.collectionKind(ctx, n)
@@ -99,7 +100,7 @@ func (s *sink) ensureSeries(ctx context.Context, n namespace, t *timeSeries) err
 	if kind != "timeseries" {
 		return connect.Fatal(fmt.Errorf("timeseries.timefield is set, but %v exists and is not a time series collection", n))
 	}
-	s.knownSeries.Put(n, struct{}{}, maxKnownSeries)
+	bounded.Put(&s.knownSeries, n, struct{}{}, maxKnownSeries)
 	return nil
 }
 
