@@ -44,8 +44,7 @@ func EngineOption(options ...kgo.Opt) Option {
 	return func(s *clientopt.Settings) {
 		for _, option := range options {
 			if !clientopt.Apply(option, s) {
-				earlier, _ := s.EngineOptions.([]kgo.Opt)
-				s.EngineOptions = append(earlier, option)
+				clientopt.AddEngineOption(s, option)
 			}
 		}
 	}

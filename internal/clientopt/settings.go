@@ -65,6 +65,22 @@ type Settings struct {
 	NewIAM func(login.IAM, *slog.Logger) sasl.Mechanism
 }
 
+// NoEngineLog is the client.Option that discards franz-go's log.
+func NoEngineLog(s *Settings) { AddEngineOption(s, kgo.WithLogger(nil)) }
+
+// SASL returns the client.Option that logs in with a mechanism, whatever the properties say.
+//
+//go:noinline
+func SASL(mechanism sasl.Mechanism) func(*Settings) {
+	return func(s *Settings) { AddEngineOption(s, kgo.SASL(mechanism)) }
+}
+
+// AddEngineOption appends to s.EngineOptions.
+func AddEngineOption(s *Settings, option kgo.Opt) {
+	earlier, _ := s.EngineOptions.([]kgo.Opt)
+	s.EngineOptions = append(earlier, option)
+}
+
 // carrier passes a change of the settings to client.New, whose parameters are options of franz-go.
 // It never reaches franz-go.
 type carrier struct {

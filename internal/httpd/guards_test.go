@@ -49,7 +49,7 @@ func TestAHostOrOriginMustMatchWhole(t *testing.T) {
 		{host: "own.test", origin: "https://own.test:1", refused: true},
 	} {
 		raw := &http.Request{Host: c.host, Header: http.Header{"Origin": {c.origin}}}
-		if got := s.checkBrowser(&Request{Request: raw.WithContext(t.Context()), server: s, writer: httptest.NewRecorder()}); got != c.refused {
+		if got := s.checkBrowser(&Request{Request: raw.WithContext(t.Context()), server: &s.requestEnv, writer: httptest.NewRecorder()}); got != c.refused {
 			t.Errorf("%+v: refused is %v", c, got)
 		}
 	}

@@ -193,7 +193,7 @@ func TestLargeRequestsLeaveMemoryForSmallOnes(t *testing.T) {
 	if status, text, _ := call(s, "POST /echo/1", strings.NewReader(`{"x":[`+strings.Repeat("0,", maxValues)+`0]}`)); status != 413 || !strings.Contains(text, "values") {
 		t.Errorf("too many values got %d %s", status, text)
 	}
-	if err := (&Request{server: s}).Reserve(400001); err == nil || !strings.Contains(err.Error(), "split it") {
+	if err := (&Request{server: &s.requestEnv}).Reserve(400001); err == nil || !strings.Contains(err.Error(), "split it") {
 		t.Errorf("a request that can never fit got %v", err)
 	}
 	dial(t, s, "POST /wait HTTP/1.1\r\nHost: localhost\r\nContent-Length: 400000\r\n\r\n"+strings.Repeat("x", 400000))

@@ -17,7 +17,7 @@ type Request struct {
 	// Status, if a handler sets it, replaces Route.Status.
 	Status int
 
-	server  *Server
+	server  *requestEnv
 	writer  http.ResponseWriter
 	route   *Route // nil if none matched
 	query   url.Values

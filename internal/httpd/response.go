@@ -113,7 +113,7 @@ func (r *Request) asError(err error) *Error {
 func (r *Request) writeHeader(status int, contentType string) {
 	header := r.writer.Header()
 	if status == http.StatusUnauthorized {
-		r.SetHeader("WWW-Authenticate", cmp.Or(header.Get("WWW-Authenticate"), r.server.service.Challenge, Challenge))
+		r.SetHeader("WWW-Authenticate", cmp.Or(header.Get("WWW-Authenticate"), r.server.challenge, Challenge))
 	}
 	if contentType != "" {
 		header["Content-Type"] = []string{contentType}

@@ -143,7 +143,7 @@ func (s *Server) ownRoutes() []Route {
 
 // serve is the handler of every request.
 func (s *Server) serve(w http.ResponseWriter, raw *http.Request) {
-	r := &Request{Request: raw, server: s, writer: w, ContentType: s.service.ContentType}
+	r := &Request{Request: raw, server: &s.requestEnv, writer: w, ContentType: s.service.ContentType}
 	defer s.finish(r, time.Now(), raw.URL.EscapedPath())
 	if s.config.Headers != nil {
 		s.config.Headers(w.Header())

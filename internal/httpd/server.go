@@ -15,24 +15,30 @@ const maxHeaderBytes = 32 << 10
 
 // Server serves one Service.
 type Server struct {
-	config  Config
+	requestEnv
 	service Service
-	log     *slog.Logger
 	mux     *http.ServeMux
 	metrics *metrics
 	sockets Sockets
 	urls    []string
 	// loopback is true if no listener can be reached from another machine.
 	loopback bool
-
-	buffered atomic.Int64 // bytes of request bodies in memory
-	stopping context.Context
 	stop     context.CancelFunc
+}
+
+// requestEnv is the part of a Server that a Request uses. The rest would make each package
+// of handlers compile the generic types of the server's libraries.
+type requestEnv struct {
+	config    Config
+	log       *slog.Logger
+	challenge string       // Service.Challenge
+	buffered  atomic.Int64 // bytes of request bodies in memory
+	stopping  context.Context
 }
 
 // Start binds the listeners and serves the service until Close.
 func Start(c Config, service Service, log *slog.Logger) (*Server, error) {
-	s := &Server{config: c, service: service, log: log, metrics: newMetrics(service), loopback: true}
+	s := &Server{config: c, service: service, log: log, challenge: service.Challenge, metrics: newMetrics(service), loopback: true}
 	s.sockets.Log = log
 	s.sockets.Stores = c.stores
 	if c.stores != nil {

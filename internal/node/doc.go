@@ -45,6 +45,7 @@
 // Files:
 //
 //	node.go, stop.go        Node: assembly, start, stop, failure
+//	running.go              a Node as a command sees it
 //	identity.go             when a voter renews its directory id, and which ids the broker registers
 //	metadata_log.go         the quorum, the loader and the controller's log
 //	repair_metadata.go      the schedule of scrubs of the metadata log and the log directories' own files

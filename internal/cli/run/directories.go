@@ -14,7 +14,7 @@ import (
 )
 
 // startNode checks and marks the metadata log directory, and starts the node.
-func startNode(o node.Options) (*node.Node, error) {
+func startNode(o node.Options) (node.Running, error) {
 	c := &o.Config.Node
 	dirs := append([]string{c.MetadataLogDir}, c.LogDirs...)
 	if err := checkWritable(c.MetadataLogDir); err != nil {
@@ -35,7 +35,7 @@ func startNode(o node.Options) (*node.Node, error) {
 		}
 	}
 	o.OpenStore = cloud.Open
-	n, err := node.Start(o)
+	n, err := node.StartRunning(o)
 	return n, explainPermission(err, dirs)
 }
 

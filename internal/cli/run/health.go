@@ -8,7 +8,7 @@ import (
 )
 
 // nodeStatus returns the source of a node's status for barnabas health.
-func nodeStatus(n *node.Node) func() health.Status {
+func nodeStatus(n node.Running) func() health.Status {
 	return func() health.Status {
 		readiness, working := n.Health()
 		text := "server: " + readiness.State

@@ -160,7 +160,7 @@ const stopTimeout = 5 * time.Minute
 
 // serve greets when clients are let in, waits for the end, says farewell and stops the
 // node.
-func serve(ctx context.Context, n *node.Node, greet, farewell func()) error {
+func serve(ctx context.Context, n node.Running, greet, farewell func()) error {
 	select {
 	case <-n.Serving():
 		greet()

@@ -35,7 +35,7 @@ type greetedListener struct {
 }
 
 // greetingOf asks a node that has just let clients in.
-func greetingOf(n *node.Node, c *config.Broker, took time.Duration) greeting {
+func greetingOf(n node.Running, c *config.Broker, took time.Duration) greeting {
 	g := greeting{took: took, node: c.Node.ID, cluster: n.ClusterID(), admin: n.AdminAddress(), adminTLS: n.AdminUsesTLS(), dirs: c.Node.LogDirs}
 	for _, l := range c.Network.Listeners {
 		g.listeners = append(g.listeners, greetedListener{l, n.Address(l.Name), told(c, l.Name, n.Address(l.Name).Port())})

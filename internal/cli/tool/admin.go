@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
@@ -73,7 +72,7 @@ func NewAdmin(o IO, target Target) (*Admin, error) {
 	a := &Admin{IO: o}
 	a.Admin, err = cloudclient.NewAdmin(props,
 		logger,
-		client.EngineOption(kgo.WithLogger(nil)), // the tool reports failures itself
+		clientopt.NoEngineLog, // the tool reports failures itself
 		client.Option(func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { a.Conn = c } }))
 	if err != nil {
 		return nil, AsConfigError(err)

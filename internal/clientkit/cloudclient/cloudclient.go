@@ -40,3 +40,11 @@ func NewConsumer(properties client.Properties, options ...client.Option) (*clien
 func NewShareConsumer(properties client.Properties, options ...client.Option) (*client.ShareConsumer, error) {
 	return WithLogins(client.NewShareConsumer)(properties, options...)
 }
+
+// Check returns the error that a constructor would report for properties. It opens nothing.
+//
+//go:noinline
+func Check(kind client.Kind, properties client.Properties) error {
+	_, _, err := client.Options(kind, properties)
+	return err
+}

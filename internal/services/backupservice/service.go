@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"barnabas/client"
 	"barnabas/internal/backup"
@@ -77,7 +76,7 @@ func openStore(ctx context.Context, c bucket.Config, open objectstore.Opener) (*
 func openCluster(properties client.Properties, log *slog.Logger) (*inspect.Cluster, error) {
 	var conn *adminconn.Conn
 	admin, err := cloudclient.NewAdmin(properties, client.Logger(log),
-		client.EngineOption(kgo.WithLogger(nil)), // a failed round has the cause, and is not logged at every attempt
+		clientopt.NoEngineLog, // a failed round has the cause, and is not logged at every attempt
 		client.Option(func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { conn = c } }))
 	if err != nil {
 		return nil, err

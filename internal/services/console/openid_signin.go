@@ -11,10 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 
-	"barnabas/client"
+	"barnabas/internal/clientopt"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/console/backend"
 	"barnabas/internal/services/console/openid"
@@ -154,7 +153,7 @@ func (c *cluster) identityOf(grant *openid.Grant) identity {
 		}
 		return err
 	}
-	user := identity{Login: backend.Login{User: grant.Name, SASL: client.EngineOption(kgo.SASL(mechanism))}, grant: grant}
+	user := identity{Login: backend.Login{User: grant.Name, SASL: clientopt.SASL(mechanism)}, grant: grant}
 	if c.config.openID.toRegistry {
 		user.AuthorizeRegistry = authorize
 	}

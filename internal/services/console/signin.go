@@ -8,10 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 
-	"barnabas/client"
+	"barnabas/internal/clientopt"
 	"barnabas/internal/httpd"
 	"barnabas/internal/security/credentials/login"
 	"barnabas/internal/security/credentials/props"
@@ -189,7 +188,7 @@ func (c credentials) login(mechanism string) (identity, error) {
 			return identity{}, httpd.Errorf(400, "Enter an access token.")
 		}
 		return identity{Login: backend.Login{User: tokenSubject(c.Token), Authorization: "Bearer " + c.Token,
-			SASL: client.EngineOption(kgo.SASL(oauth.Auth{Token: c.Token}.AsMechanism()))}}, nil
+			SASL: clientopt.SASL(oauth.Auth{Token: c.Token}.AsMechanism())}}, nil
 	}
 	if !usable(c.User) || !usable(c.Password) || len(c.User) > 255 {
 		return identity{}, httpd.Errorf(400, "Enter a user name and a password.")
@@ -198,7 +197,7 @@ func (c credentials) login(mechanism string) (identity, error) {
 	if err != nil {
 		return identity{}, httpd.Errorf(400, "The credentials cannot be used: %v", err)
 	}
-	user := backend.Login{User: c.User, SASL: client.EngineOption(kgo.SASL(sasl))}
+	user := backend.Login{User: c.User, SASL: clientopt.SASL(sasl)}
 	if !strings.Contains(c.User, ":") { // HTTP Basic would read such a name as another user's
 		user.Authorization = "Basic " + base64.StdEncoding.EncodeToString([]byte(c.User+":"+c.Password))
 	}

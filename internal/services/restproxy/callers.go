@@ -12,12 +12,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 
 	"barnabas/client"
 	"barnabas/internal/clientkit/cloudclient"
+	"barnabas/internal/clientopt"
 	"barnabas/internal/httpd"
 	"barnabas/internal/security/credentials/login"
 	"barnabas/internal/security/credentials/props"
@@ -129,7 +129,7 @@ func (cs *callers) acquire(r *httpd.Request) (*caller, error) {
 	if err != nil {
 		return nil, err
 	}
-	clients.Login = client.EngineOption(kgo.SASL(mechanism))
+	clients.Login = clientopt.SASL(mechanism)
 	newAdmin := func() (*client.Admin, error) { return cloudclient.NewAdmin(clients.Admin, clients.Options()...) }
 	if err := cs.logins.Check(r.Context(), newAdmin); err != nil {
 		return nil, err

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"barnabas/client"
 	"barnabas/internal/base/settings"
 	"barnabas/internal/cli/tool"
@@ -35,7 +33,7 @@ func openAsNode(o tool.IO, target tool.Target) (*tool.Admin, error) {
 	a := &tool.Admin{IO: o}
 	a.Admin, err = cloudclient.NewAdmin(props,
 		client.Logger(slog.New(slog.DiscardHandler)), // a node's keys deserve no warning
-		client.EngineOption(kgo.WithLogger(nil)),
+		clientopt.NoEngineLog,
 		client.Option(func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { a.Conn = c } }))
 	if err != nil {
 		return nil, tool.AsConfigError(err)

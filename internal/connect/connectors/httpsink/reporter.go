@@ -55,8 +55,8 @@ func (s *reporterSettings) define(k *connect.Keys) {
 		if s.servers == "" {
 			return nil
 		}
-		_, _, producerErr := client.Options(client.ForProducer, s.properties(s.producer))
-		_, _, adminErr := client.Options(client.ForAdmin, s.properties(s.admin))
+		producerErr := cloudclient.Check(client.ForProducer, s.properties(s.producer))
+		adminErr := cloudclient.Check(client.ForAdmin, s.properties(s.admin))
 		return errors.Join(invalid("reporter.producer.", producerErr), invalid("reporter.admin.", adminErr))
 	})
 }

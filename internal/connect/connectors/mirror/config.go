@@ -103,7 +103,7 @@ func (f *flow) checkClients(clusters ...*cluster) error {
 				continue // the connector may not need this kind
 			}
 			delete(p, "auto.offset.reset") // Options knows fewer values than a Consumer
-			if _, _, err := client.Options(kind, p); err != nil {
+			if err := cloudclient.Check(kind, p); err != nil {
 				return connect.Invalid(c.role+".cluster.", "%v", err)
 			}
 		}

@@ -56,9 +56,9 @@ func (r *Runner) transactionalID(connector string, task int) string {
 
 // checkClients returns the mistakes in the properties of a connector's clients.
 func (r *Runner) checkClients(c *plugins.Settings) error {
-	_, _, producer := client.Options(client.ForProducer, r.producerProperties(c, "check"))
-	_, _, consumer := client.Options(client.ForConsumer, r.consumerProperties(c, "check"))
-	_, _, admin := client.Options(client.ForAdmin, r.adminProperties(c))
+	producer := cloudclient.Check(client.ForProducer, r.producerProperties(c, "check"))
+	consumer := cloudclient.Check(client.ForConsumer, r.consumerProperties(c, "check"))
+	admin := cloudclient.Check(client.ForAdmin, r.adminProperties(c))
 	return errors.Join(producer, consumer, admin)
 }
 

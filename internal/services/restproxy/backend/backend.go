@@ -63,7 +63,7 @@ type Backend struct {
 // Open creates the clients. It does not wait for the cluster.
 func Open(c Config) (b *Backend, err error) {
 	b = &Backend{Config: c, targets: map[string]*Target{}}
-	if _, _, err := client.Options(client.ForConsumer, c.Consumer); err != nil {
+	if err := cloudclient.Check(client.ForConsumer, c.Consumer); err != nil {
 		return nil, err
 	}
 	keepConn := client.Option(func(s *clientopt.Settings) { s.OnAdminConn = func(conn *adminconn.Conn) { b.Conn = conn } })
