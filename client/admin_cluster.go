@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/adminconn"
 )
 
@@ -118,7 +118,7 @@ func (a *Admin) updateFeatures(ctx context.Context, mode changeMode, how Upgrade
 		request := kmsg.NewPtrUpdateFeaturesRequest()
 		request.TimeoutMillis = a.timeoutMs()
 		request.ValidateOnly = mode == validateChange
-		for _, name := range slices.Sorted(maps.Keys(levels)) {
+		for _, name := range sorting.Keys(levels) {
 			u := kmsg.NewUpdateFeaturesRequestFeatureUpdate()
 			u.Feature = name
 			u.MaxVersionLevel = levels[name]
@@ -170,7 +170,7 @@ type ReplicaInfo struct {
 // named (describeLogDirs), sorted by broker and path.
 func (a *Admin) DescribeLogDirs(ctx context.Context, brokers ...int32) (dirs []LogDir, err error) {
 	err = a.call(ctx, "describeLogDirs", func(ctx context.Context) error {
-		ids := slices.Compact(slices.Sorted(slices.Values(brokers)))
+		ids := slices.Compact(sorting.Sorted(slices.Values(brokers)))
 		if len(ids) == 0 {
 			cluster, err := a.describeCluster(ctx)
 			if err != nil {
@@ -208,6 +208,6 @@ func (a *Admin) logDirsOf(ctx context.Context, broker int32) ([]LogDir, error) {
 		}
 		dirs = append(dirs, dir)
 	}
-	slices.SortFunc(dirs, func(a, b LogDir) int { return cmp.Compare(a.Path, b.Path) })
+	sorting.SortFunc(dirs, func(a, b LogDir) int { return cmp.Compare(a.Path, b.Path) })
 	return dirs, kerr.ErrorForCode(r.ErrorCode)
 }

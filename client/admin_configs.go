@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/adminconn"
 )
 
@@ -151,14 +152,14 @@ func (a *Admin) configRoute(node string) adminconn.Route {
 
 // askConfigNodes groups resources by their node and calls send for all groups in parallel.
 func askConfigNodes[T any](resources []ConfigResource, nodeOf func(ConfigResource) string, send func(node string, batch []ConfigResource) (outcomes[ConfigResource, T], error)) (map[ConfigResource]T, error) {
-	resources = slices.Compact(slices.SortedFunc(slices.Values(resources), func(a, b ConfigResource) int {
+	resources = slices.Compact(sorting.SortedFunc(slices.Values(resources), func(a, b ConfigResource) int {
 		return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(a.name, b.name))
 	}))
 	batches := map[string][]ConfigResource{}
 	for _, of := range resources {
 		batches[nodeOf(of)] = append(batches[nodeOf(of)], of)
 	}
-	nodes := slices.Sorted(maps.Keys(batches))
+	nodes := sorting.Keys(batches)
 	results := make([]outcomes[ConfigResource, T], len(nodes))
 	failed := make([]error, len(nodes))
 	inParallel(len(nodes), func(i int) { results[i], failed[i] = send(nodes[i], batches[nodes[i]]) })

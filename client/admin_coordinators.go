@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/adminconn"
 )
 
@@ -59,7 +60,7 @@ func callCoordinators[T any](ctx context.Context, a *Admin, typ keyType, keys []
 	}
 	limited, cancel := context.WithTimeout(ctx, a.limit)
 	defer cancel()
-	keys = slices.Compact(slices.Sorted(slices.Values(keys)))
+	keys = slices.Compact(sorting.Sorted(slices.Values(keys)))
 	results := outcomes[string, T]{}
 	for pending := slices.Clone(keys); len(pending) > 0; {
 		for key, o := range attemptCoordinators(limited, a, typ, pending, call) {
@@ -135,7 +136,7 @@ func attemptCoordinators[T any](ctx context.Context, a *Admin, typ keyType, keys
 	var calls sync.WaitGroup
 	for node, keys := range byNode {
 		calls.Go(func() {
-			slices.Sort(keys)
+			sorting.Sort(keys)
 			got, err := call(ctx, brokerRoute{Node: node, admin: a}, keys)
 			mu.Lock()
 			defer mu.Unlock()
@@ -207,7 +208,7 @@ func attemptAllBrokers[T any](ctx context.Context, a *Admin, call func(context.C
 	if len(brokers) == 0 {
 		return nil, kerr.CoordinatorNotAvailable
 	}
-	slices.SortFunc(brokers, func(x, y kmsg.MetadataResponseBroker) int { return int(x.NodeID) - int(y.NodeID) })
+	sorting.SortFunc(brokers, func(x, y kmsg.MetadataResponseBroker) int { return int(x.NodeID) - int(y.NodeID) })
 	items := make([][]T, len(brokers))
 	errs := make([]error, len(brokers))
 	var calls sync.WaitGroup

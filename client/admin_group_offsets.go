@@ -2,13 +2,12 @@ package client
 
 import (
 	"context"
-	"maps"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/base/sorting"
 )
 
 // These requests stay below version 10, which identifies topics by id. Names need no metadata,
@@ -100,11 +99,11 @@ func (a *Admin) AlterConsumerGroupOffsets(ctx context.Context, group string, off
 	if len(offsets) == 0 {
 		return nil
 	}
-	partitions := byTopic(slices.SortedFunc(maps.Keys(offsets), compareTopicPartitions))
+	partitions := byTopic(sorting.KeysFunc(offsets, compareTopicPartitions))
 	return a.callCoordinator(ctx, groupKey, group, func(ctx context.Context, coordinator brokerRoute) error {
 		request := kmsg.NewPtrOffsetCommitRequest()
 		request.Group = group
-		for _, topic := range slices.Sorted(maps.Keys(partitions)) {
+		for _, topic := range sorting.Keys(partitions) {
 			t := kmsg.OffsetCommitRequestTopic{Topic: topic}
 			for _, partition := range partitions[topic] {
 				offset := offsets[TopicPartition{Topic: topic, Partition: partition}]
@@ -141,7 +140,7 @@ func (a *Admin) DeleteConsumerGroupOffsets(ctx context.Context, group string, pa
 	return a.callCoordinator(ctx, groupKey, group, func(ctx context.Context, coordinator brokerRoute) error {
 		request := kmsg.NewPtrOffsetDeleteRequest()
 		request.Group = group
-		for _, topic := range slices.Sorted(maps.Keys(topics)) {
+		for _, topic := range sorting.Keys(topics) {
 			t := kmsg.OffsetDeleteRequestTopic{Topic: topic}
 			for _, partition := range topics[topic] {
 				t.Partitions = append(t.Partitions, kmsg.OffsetDeleteRequestTopicPartition{Partition: partition})

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/adminconn"
 )
 
@@ -66,7 +67,7 @@ func askLeaders[T any](ctx context.Context, engine adminconn.Engine, partitions 
 }
 
 func sortedPartitionSet(partitions []TopicPartition) []TopicPartition {
-	return slices.Compact(slices.SortedFunc(slices.Values(partitions), compareTopicPartitions))
+	return slices.Compact(sorting.SortedFunc(slices.Values(partitions), compareTopicPartitions))
 }
 
 // leaderCall is one run of askLeaders.
@@ -140,7 +141,7 @@ func (c leaderCall[T]) ask(ctx context.Context, leader int32, partitions []Topic
 
 // route groups partitions by leader, and returns the reason for each that has none.
 func (c leaderCall[T]) route(ctx context.Context, partitions []TopicPartition) (map[int32][]TopicPartition, outcomes[TopicPartition, T]) {
-	request := adminconn.MetadataRequest(slices.Sorted(maps.Keys(byTopic(partitions))))
+	request := adminconn.MetadataRequest(sorting.Sorted(maps.Keys(byTopic(partitions))))
 	metadata, requestErr := request.RequestWith(ctx, c.engine)
 	if requestErr != nil {
 		metadata = &kmsg.MetadataResponse{}

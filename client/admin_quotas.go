@@ -3,11 +3,10 @@ package client
 import (
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/adminconn"
 )
 
@@ -18,7 +17,7 @@ type QuotaEntity map[string]*string
 // String is the Resource of a ResourceError about e.
 func (e QuotaEntity) String() string {
 	text := "quota entity"
-	for _, kind := range slices.Sorted(maps.Keys(e)) {
+	for _, kind := range sorting.Keys(e) {
 		if name := e[kind]; name != nil {
 			text += fmt.Sprintf(" %s=%q", kind, *name)
 		} else {
@@ -131,7 +130,7 @@ func (a *Admin) alterClientQuotas(ctx context.Context, mode changeMode, changes 
 }
 
 func (c QuotaChange) encode() (entry kmsg.AlterClientQuotasRequestEntry) {
-	for _, kind := range slices.Sorted(maps.Keys(c.Entity)) {
+	for _, kind := range sorting.Keys(c.Entity) {
 		entry.Entity = append(entry.Entity, kmsg.AlterClientQuotasRequestEntryEntity{Type: kind, Name: c.Entity[kind]})
 	}
 	for _, op := range c.Ops {

@@ -5,12 +5,12 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/security/scram"
 )
@@ -112,7 +112,7 @@ func (a *Admin) AlterUserSCRAMCredentials(ctx context.Context, changes ...SCRAMC
 			}
 		}
 		var failed refusals
-		for _, user := range slices.Sorted(maps.Keys(invalid)) {
+		for _, user := range sorting.Keys(invalid) {
 			_, err := getOutcome(results, user, invalid[user])
 			failed.add("user "+user, err, "")
 		}

@@ -3,13 +3,13 @@ package client
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/base/ptr"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/adminconn"
 )
 
@@ -67,7 +67,7 @@ func (t NewTopic) request() kmsg.CreateTopicsRequestTopic {
 	for i, replicas := range t.Assignments {
 		r.ReplicaAssignment = append(r.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: replicas})
 	}
-	for _, name := range slices.Sorted(maps.Keys(t.Configs)) {
+	for _, name := range sorting.Keys(t.Configs) {
 		r.Configs = append(r.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: new(t.Configs[name])})
 	}
 	return r
@@ -97,7 +97,9 @@ func (a *Admin) DeleteTopics(ctx context.Context, topics ...string) error {
 	})
 }
 
-func sortedNames(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
+func sortedNames(names []string) []string {
+	return slices.Compact(sorting.Sorted(slices.Values(names)))
+}
 
 // NewPartitions raises the partition count of a topic (NewPartitions).
 type NewPartitions struct {
@@ -198,7 +200,7 @@ func (a *Admin) DescribeTopics(ctx context.Context, topics ...string) (described
 		for _, name := range topics {
 			d, err := getOutcome(results, name, nil)
 			if all.add("topic "+name, err, ""); err == nil {
-				slices.SortFunc(d.Partitions, func(a, b PartitionInfo) int { return compareTopicPartitions(a.TopicPartition, b.TopicPartition) })
+				sorting.SortFunc(d.Partitions, func(a, b PartitionInfo) int { return compareTopicPartitions(a.TopicPartition, b.TopicPartition) })
 				described[name] = d
 			}
 		}

@@ -5,14 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/adminconn"
 )
 
@@ -125,7 +124,7 @@ type ProducerState struct {
 // partition and producer id (describeProducers). The errors are those of ListOffsets.
 func (a *Admin) DescribeProducers(ctx context.Context, partitions ...TopicPartition) (producers []ProducerState, err error) {
 	producers, err = a.DescribeProducersOn(ctx, -1, partitions...)
-	slices.SortFunc(producers, func(x, y ProducerState) int {
+	sorting.SortFunc(producers, func(x, y ProducerState) int {
 		return cmp.Or(compareTopicPartitions(x.TopicPartition, y.TopicPartition), cmp.Compare(x.ProducerID, y.ProducerID))
 	})
 	return producers, err
@@ -172,7 +171,7 @@ func describeReplicaProducers(ctx context.Context, broker kmsg.Requestor, partit
 func describeProducers(ctx context.Context, broker kmsg.Requestor, partitions []TopicPartition) (outcomes[TopicPartition, []ProducerState], error) {
 	request := kmsg.NewPtrDescribeProducersRequest()
 	topics := byTopic(partitions)
-	for _, topic := range slices.Sorted(maps.Keys(topics)) {
+	for _, topic := range sorting.Keys(topics) {
 		request.Topics = append(request.Topics, kmsg.DescribeProducersRequestTopic{Topic: topic, Partitions: topics[topic]})
 	}
 	response, err := request.RequestWith(ctx, broker)

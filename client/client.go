@@ -3,7 +3,6 @@ package client
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"net"
 	"slices"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientopt"
 )
 
@@ -54,7 +54,7 @@ func translateProperties(kind Kind, properties map[string]string, newIAM iamFact
 	}
 	var idle idleProperties
 	var given []kgo.Opt
-	for _, name := range slices.Sorted(maps.Keys(properties)) {
+	for _, name := range sorting.Keys(properties) {
 		value := strings.TrimSpace(properties[name])
 		translate, honoured := translators[name]
 		if !honoured {
@@ -113,7 +113,7 @@ func (p *idleProperties) add(reason, name string) {
 // warnings are a line for each reason.
 func (p idleProperties) warnings() []string {
 	var lines []string
-	for _, reason := range slices.Sorted(maps.Keys(p)) {
+	for _, reason := range sorting.Keys(p) {
 		lines = append(lines, fmt.Sprintf("These configurations '[%s]' were supplied but have no effect: %s.", strings.Join(p[reason], ", "), reason))
 	}
 	return lines
