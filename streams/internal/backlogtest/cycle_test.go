@@ -31,6 +31,7 @@ type cycleCase struct {
 	slow       string // see scenario
 	punctuates bool
 	tolerated  map[string]string // see scenario
+	racing     string            // see scenario
 }
 
 func rekey(name string, s streams.Stream[string, string]) streams.Keyed[string, string] {
@@ -185,6 +186,7 @@ var cycleCases = map[string]cycleCase{
 				recordAt("left", "a", "b", 60*m+1)}, []string{id("pair b v", m), id("pair a w", m)}
 		},
 		tolerated: map[string]string{"pair a": "pair a w0"},
+		racing:    "pair a w",
 	},
 	"lookup in the left table of a foreign-key join": {
 		build: func(b *streams.Builder, left, right streams.Keyed[string, string]) {
@@ -215,7 +217,7 @@ func init() { addCases(cycleCases) }
 
 func addCases(cases map[string]cycleCase) {
 	for name, c := range cases {
-		scenarios[name] = scenario{topology: c.topology, stream: "left", slow: cmp.Or(c.slow, "left"), reach: 4 * time.Minute, punctuates: c.punctuates, tolerated: c.tolerated,
+		scenarios[name] = scenario{topology: c.topology, stream: "left", slow: cmp.Or(c.slow, "left"), reach: 4 * time.Minute, punctuates: c.punctuates, tolerated: c.tolerated, racing: c.racing,
 			input: func(*rand.Rand) ([]client.ProducerRecord, map[string]int, time.Time) {
 				return c.minutes(cycleMinutes / 2)
 			}}

@@ -128,6 +128,18 @@ func TestLiveLookupBehindARepartitionFindsEachAcknowledgedRow(t *testing.T) {
 	}
 }
 
+// withAnyRacingRow counts the lines that start with run.racing as one.
+func (run trial) withAnyRacingRow(lines map[string]int) map[string]int {
+	merged := map[string]int{}
+	for line, n := range lines {
+		if run.racing != "" && strings.HasPrefix(line, run.racing) {
+			line = run.racing
+		}
+		merged[line] += n
+	}
+	return merged
+}
+
 // liveLines sends each record when the one before is committed. If complete is true, it then waits for all results.
 func (run trial) liveLines(t *testing.T, name, program string, complete bool) map[string]int {
 	r := newLiveRun(t, instance{program: program, Scenario: name, Filters: run.filters, Properties: client.Properties{"commit.interval.ms": "10",
@@ -147,7 +159,7 @@ func (run trial) liveLines(t *testing.T, name, program string, complete bool) ma
 	var lines map[string]int
 	// The caller compares the lines, and reports those that are missing.
 	_ = testwait.Poll(ctx, func() error {
-		lines = countLines(r.output(), run.counts)
+		lines = run.withAnyRacingRow(countLines(r.output(), run.counts))
 		if len(difference(run.want, lines)) > 0 {
 			return errors.New("results are missing")
 		}
@@ -173,6 +185,10 @@ func TestLiveInputLosesNoResultOfARelease(t *testing.T) {
 			t.Run(fmt.Sprintf("%s,%s", name, fault), func(t *testing.T) {
 				t.Parallel()
 				run := scenarios[name].newTrial(t, rand.New(rand.NewPCG(*firstSeed, 0)), fault, true)
+				if fault == behind {
+					run.racing = scenarios[name].racing
+					run.want = run.withAnyRacingRow(run.want)
+				}
 				released := run.liveLines(t, name, *earlier, false)
 				t.Logf("the release lacks %d of %d correct results", len(difference(run.want, released)), len(run.want))
 				// These include all that the release has given correctly.

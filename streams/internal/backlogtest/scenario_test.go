@@ -30,7 +30,10 @@ type scenario struct {
 	punctuates bool
 	// tolerated has the results of a backlog with a slow producer that differ from those of its timestamps alone,
 	// because a lookup after a repartition finds a later row.
-	tolerated  map[string]string
+	tolerated map[string]string
+	// racing starts the results of a lookup after a repartition whose row is updated within slowBy before the record.
+	// With live input from a slow producer they have the old or the new row; see docs/design/event-time.md.
+	racing     string
 	partitions int32 // 0 for 3
 }
 
@@ -79,6 +82,8 @@ type trial struct {
 	want map[string]int
 	// counts reports whether a result is certain.
 	counts func(*client.Record) bool
+	// racing is that of the scenario, if its results race in this trial.
+	racing string
 }
 
 // inOrderOfSending sorts records by the greatest timestamp that their topic has reached.
