@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"reflect"
 	"slices"
 	"strings"
 	"sync"
@@ -60,7 +61,6 @@ type avroCodec struct {
 	schema *avro.Schema
 	root   *model.Node
 	warned sync.Once // of bytes after a record
-	// unions is nil if the schema leaves no choice of a branch.
 	unions *unionSchema
 	id     int32
 	// raw is set for the schema "bytes", whose payload has no length prefix.
@@ -103,8 +103,8 @@ func compileAvroType(n *model.Node) (*avro.Schema, error) {
 
 // append appends the payload for the value that v points to.
 func (c *avroCodec) append(dst []byte, v any) ([]byte, error) {
-	if c.unions != nil {
-		return c.unions.append(dst, v)
+	if !c.unions.canDelegate(c.root, reflect.ValueOf(v).Elem()) {
+		return c.unions.append(dst, v) // The schema "bytes" does not get here.
 	}
 	out, err := c.schema.AppendEncode(dst, v)
 	if err != nil {

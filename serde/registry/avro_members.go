@@ -128,12 +128,16 @@ func isZero(v reflect.Value) bool {
 	if !indirect(v).IsValid() || !v.CanInterface() {
 		return v.IsZero()
 	}
-	pointer := reflect.New(v.Type())
-	pointer.Elem().Set(v)
-	for _, receiver := range []reflect.Value{v, pointer} {
+	for _, receiver := range []reflect.Value{v, addressableCopy(v).Addr()} {
 		if z, ok := receiver.Interface().(interface{ IsZero() bool }); ok {
 			return z.IsZero()
 		}
 	}
 	return v.IsZero()
+}
+
+func addressableCopy(v reflect.Value) reflect.Value {
+	copied := reflect.New(v.Type()).Elem()
+	copied.Set(v)
+	return copied
 }

@@ -22,20 +22,19 @@ const (
 	maxAvroSteps = 16 * limits.Values
 )
 
-// unionSchema encodes Go values for a schema with a choice: a union with several branches besides
-// null. The Avro library takes the first branch that accepts a value, even one that drops a part
-// of it. So unionSchema encodes the types around and inside such unions, and leaves the library
-// the scalars and the parts without a choice. It is safe for concurrent use.
+// unionSchema encodes Go values for a schema that can have a choice: a union with several branches besides
+// null. The branch that the Avro library takes can drop a part of the value, and depends on the
+// library's release. So unionSchema encodes the types around and inside such unions, and leaves the library
+// the scalars and the parts without a choice; avro_stable.go has two exceptions. It is safe for concurrent use.
 type unionSchema struct {
 	root *model.Node
 	// hasChoice has the types that are or contain a choice.
 	hasChoice map[*model.Node]bool
 	// compiled has an *avro.Schema for a *model.Node, and structs the structFields of a reflect.Type.
-	// The schema and the program's types bound them.
-	compiled, structs sync.Map
+	// static has the result of isStatic for a reflect.Type. The schema and the program's types bound them.
+	compiled, structs, static sync.Map
 }
 
-// newUnionSchema returns nil for a schema without a choice.
 func newUnionSchema(root *model.Node) *unionSchema {
 	parents := map[*model.Node][]*model.Node{root: nil}
 	var marked []*model.Node
@@ -50,9 +49,6 @@ func newUnionSchema(root *model.Node) *unionSchema {
 			}
 			parents[child] = append(parents[child], n)
 		}
-	}
-	if len(marked) == 0 {
-		return nil
 	}
 	s := &unionSchema{root: root, hasChoice: map[*model.Node]bool{}}
 	for ; len(marked) > 0; marked = marked[1:] {
@@ -136,7 +132,7 @@ func (e *unionEncoder) value(dst []byte, n *model.Node, v reflect.Value) ([]byte
 	switch {
 	case e.exhausted != nil:
 		return nil, fit{}, e.exhausted
-	case e.comparing == 0 && !e.hasChoice[n] && !isHidden(v):
+	case e.comparing == 0 && e.canDelegate(n, v):
 	case n.Kind == model.Union:
 		a := e.union(n, v)
 		return append(dst, a.data...), a.fit, a.err
@@ -150,6 +146,11 @@ func (e *unionEncoder) value(dst []byte, n *model.Node, v reflect.Value) ([]byte
 	return e.delegate(dst, n, v)
 }
 
+// canDelegate reports whether the Avro library can encode all of v.
+func (s *unionSchema) canDelegate(n *model.Node, v reflect.Value) bool {
+	return !s.hasChoice[n] && !isHidden(v) && !s.needsOwnEncoding(n, v, 0)
+}
+
 // isHidden reports whether v is an embedded struct of an unexported type, of which only the fields can be read.
 func isHidden(v reflect.Value) bool { return v.IsValid() && !v.CanInterface() }
 
@@ -160,9 +161,16 @@ func (e *unionEncoder) delegate(dst []byte, n *model.Node, v reflect.Value) ([]b
 		return nil, fit{}, err
 	}
 	var value any
-	if v.CanAddr() {
+	switch inner := indirect(v); {
+	case (n.Kind == model.String || n.Kind == model.Enum) && hasTextMethodOnlyByPointer(inner):
+		var ok bool
+		value, ok = withoutPointerMethods(inner)
+		if !ok {
+			return nil, fit{}, mismatch(n, inner)
+		}
+	case v.CanAddr():
 		value = v.Addr().Interface() // for methods with a pointer receiver
-	} else if v.IsValid() {
+	case v.IsValid():
 		value = v.Interface()
 	}
 	out, err := schema.AppendEncode(dst, value)
@@ -256,8 +264,11 @@ func taggedBranch(n *model.Node, v reflect.Value) (int, reflect.Value) {
 }
 
 // choose returns the branch that fits a value best. Among equals it is the one of the value's Go
-// kind, or else the first, as in the Avro library.
+// kind, or else the first.
 func (e *unionEncoder) choose(n *model.Node, v reflect.Value) attempt {
+	if i := slices.IndexFunc(n.Branches, isNotNull); i >= 0 && e.comparing == 0 && !e.hasChoice[n] {
+		return e.try(n, i, v)
+	}
 	e.comparing++
 	defer func() { e.comparing-- }()
 	inner := indirect(v)
@@ -297,6 +308,8 @@ func (e *unionEncoder) choose(n *model.Node, v reflect.Value) attempt {
 	}
 	return best
 }
+
+func isNotNull(n *model.Node) bool { return n.Kind != model.Null }
 
 // canHoldTag reports whether the program could put the tagged form in the place of v.
 func canHoldTag(v reflect.Value) bool {
@@ -373,6 +386,9 @@ func (e *unionEncoder) collection(dst []byte, n *model.Node, v reflect.Value) (_
 	for key, item := range v.Seq2() {
 		if n.Kind == model.Map {
 			dst = model.AppendBytes(dst, key.String())
+		}
+		if n.Kind == model.Map && e.comparing == 0 && !e.hasChoice[n] {
+			item = addressableCopy(item) // as if the library wrote the map
 		}
 		var f fit
 		dst, f, err = e.value(dst, n.Element, item)

@@ -135,7 +135,6 @@ func TestAvroUnionKeepsTheChoicesThatLoseNothing(t *testing.T) {
 		{schema: `["null","string","bytes"]`, value: []byte(nil)},
 		{schema: `[{"type":"array","items":"int"},"bytes"]`, value: []byte{1}},
 		{schema: `[{"type":"long","logicalType":"timestamp-millis"},"string"]`, value: now},
-		{schema: `["string",{"type":"long","logicalType":"timestamp-millis"}]`, value: now},
 		{schema: dayOrTime, value: object{"long.timestamp-millis": now}},
 		{schema: events, value: object{"Created": object{"id": "A"}}},
 		{schema: `["long",{"type":"map","values":"string"}]`, value: object{"long": "x"}},

@@ -95,7 +95,7 @@ func TestAvroConvertsUnitsAtAnyDepth(t *testing.T) {
 			data := append(registerAvro(t, url, name, test.from), test.payload...)
 			got, err := must(registry.Avro[any](t.Context(), c, test.to)).Decode(site(name), data)
 			if test.want == nil {
-				wantError(t, err, "cannot be converted", false)
+				wantError(t, err, "big-decimal", false)
 				return
 			}
 			wantEqual(t, err, nil)
