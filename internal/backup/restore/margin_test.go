@@ -1,12 +1,9 @@
 package restore
 
 import (
-	"strings"
 	"testing"
 	"time"
 
-	"barnabas/internal/backup/progress"
-	"barnabas/internal/backup/state"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -28,21 +25,11 @@ func TestAMarginHasAFloorAndACap(t *testing.T) {
 	}
 }
 
-func TestThePlanWarnsOfBrokersThatDoNotServeGaps(t *testing.T) {
-	topic := &Topic{Name: "orders", Source: "orders", Kind: state.Copied, method: byImport, extents: []progress.Extent{
-		{RecordsEnd: 1000, End: 11_000},
-		{RecordsEnd: 1000, End: 11_001},
-	}}
-	p := &Plan{Topics: []*Topic{topic}, Generation: 1, point: noPoint()}
-	p.point.Cluster.Chosen = true
+func TestThereIsNoMarginUnlessTheUserAsksForOne(t *testing.T) {
+	p, _ := newOrdersPlan()
 	if margins, err := p.chooseMargins(t.Context(), p.Topics); err != nil || len(margins) > 0 {
 		t.Errorf("the margins are %v: %v", margins, err)
 	}
 	p.describeGaps()
-	warnings := strings.Join(p.Warnings, "\n")
-	for _, want := range []string{"issued again in these topics: orders.", "Upgrade the brokers", "unused offsets: orders-1. "} {
-		if !strings.Contains(warnings, want) {
-			t.Errorf("the warnings lack %q:\n%s", want, warnings)
-		}
-	}
+	wantReport(t, p.findings, p.Notes, "warning: issued again in these topics: orders.")
 }
