@@ -9,6 +9,8 @@ import (
 	"os"
 	"reflect"
 	"slices"
+
+	"barnabas/internal/base/textfile"
 )
 
 const (
@@ -104,6 +106,9 @@ func (r *Request) DecodeJSON(data []byte, v any) error {
 	data = bytes.TrimSpace(bytes.TrimPrefix(data, []byte("\xef\xbb\xbf")))
 	if len(data) == 0 || string(data) == "null" {
 		return Errorf(422, "The request needs a JSON body.")
+	}
+	if err := textfile.CheckUTF8(data); err != nil { // Unmarshal would replace the bytes
+		return Errorf(400, "Malformed JSON: %v.", err)
 	}
 	values, err := countValues(data)
 	if err == nil {

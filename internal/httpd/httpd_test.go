@@ -102,6 +102,7 @@ func TestRequestsGetClearResponses(t *testing.T) {
 		{"POST /echo/a%2Fb/", "\ufeff" + `{"name":"<é>"}`, nil, 200, `{"name":"<é>a/b"}`},
 		{"POST /echo/1", fits, nil, 200, "x1"},
 		{"POST /echo/1", fits + " ", nil, 413, "max.request.body.bytes"},
+		{"POST /echo/1", "{\n\"name\":\"caf\xe9\"}", nil, 400, "line 2: byte 0xE9 is not valid UTF-8"},
 		{"POST /echo/1", `{"name":`, nil, 400, "Malformed JSON"},
 		{"POST /echo/1", `{"count":"1"}`, nil, 400, "count must be of type integer"},
 		{"POST /echo/1", ``, nil, 422, "needs a JSON body"},

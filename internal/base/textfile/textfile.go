@@ -51,14 +51,22 @@ func Decode(data []byte) ([]byte, error) {
 	if at := bytes.IndexByte(text, 0); at >= 0 {
 		return nil, errorAfter(text[:at], HasNUL)
 	}
-	if at, reason := UTF8.check(text); reason != "" {
-		return nil, errorAfter(text[:at], reason)
+	if err := CheckUTF8(text); err != nil {
+		return nil, err
 	}
 	unmarked := make([]byte, 0, len(text))
 	for line := range bytes.Lines(text) {
 		unmarked = append(unmarked, bytes.TrimLeft(line, Mark)...)
 	}
 	return unmarked, nil
+}
+
+// CheckUTF8 returns an error that names the first byte of text that is not UTF-8, and its line.
+func CheckUTF8(text []byte) error {
+	if at, reason := UTF8.check(text); reason != "" {
+		return errorAfter(text[:at], reason)
+	}
+	return nil
 }
 
 // HasNUL is the reason to refuse a line with a NUL byte.

@@ -349,10 +349,10 @@ func TestARefusedRequestCreatesNoTopic(t *testing.T) {
 	}
 }
 
-func TestABodyThatIsNotUTF8IsStillChecked(t *testing.T) {
+func TestABodyThatIsNotUTF8IsRefused(t *testing.T) {
 	t.Parallel()
 	r := startRig(t)
-	for body, want := range map[string]int{`{"value":"5","note":"M` + "\xfc" + `ller"}`: 204, `{"valeu":"` + "\xfc" + `"}`: 422, `{"value":"5","note":"\ud800"}`: 204} {
+	for body, want := range map[string]int{`{"value":"5","note":"M` + "\xfc" + `ller"}`: 400, `{"valeu":"` + "\xfc" + `"}`: 400, `{"value":"5","note":"\ud800"}`: 204} {
 		if status, response := call("PUT", r.url+r.v3+"/topics/t/configs/retention.ms", "-", body); status != want {
 			t.Errorf("%q: got %d %s", body, status, response)
 		}

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"reflect"
 	"sync"
-	"unicode/utf8"
 
 	"barnabas/internal/formats/schemas/jsontree"
 	"barnabas/internal/formats/schemas/limits"
@@ -53,15 +52,11 @@ func ReadOptionalJSON[T any](r *httpd.Request, v *T, options ...members.Option) 
 }
 
 func decode[T any](r *httpd.Request, data []byte, v *T, options []members.Option) error {
-	// encoding/json accepts names in any case, and text that is not UTF-8.
+	// encoding/json accepts names in any case.
 	body := BodyOf[T](CodeUnknownMember, options...)
 	body.matching = members.AnyCase
-	text := data
-	if !utf8.Valid(text) {
-		text = bytes.ToValidUTF8(text, []byte("?"))
-	}
 	// The tree comes first because it returns its memory, but the decoder's limits and errors prevail.
-	treeErr := body.WithTree(r, text, func(jsontree.Value) error { return nil })
+	treeErr := body.WithTree(r, data, func(jsontree.Value) error { return nil })
 	return cmp.Or(r.DecodeJSON(data, v), treeErr)
 }
 
