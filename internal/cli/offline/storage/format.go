@@ -128,7 +128,7 @@ func (r *run) credentials(args *argparse.Args, mv kafka.MetadataVersion) ([]meta
 			if users == "" {
 				return nil, fmt.Errorf("%s has no value of --add-scram", path)
 			}
-			for line := range strings.Lines(users) {
+			for line := range strings.FieldsFuncSeq(users, func(r rune) bool { return r == '\n' || r == '\r' }) {
 				record, err := ParseSCRAM(line, r.random)
 				if err != nil { // it may quote the password
 					return nil, fmt.Errorf("%s must have one value of --add-scram on each line.", path) //nolint:staticcheck // in the style of Apache Kafka's tool

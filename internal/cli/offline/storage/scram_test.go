@@ -44,6 +44,17 @@ func TestCredentialsCanComeFromAPipe(t *testing.T) {
 	}
 }
 
+func TestEveryLineOfACredentialsFileIsAUser(t *testing.T) {
+	s := newStage(t)
+	s.write(t, "users", "SCRAM-SHA-256=[name=ann,password=a]\rSCRAM-SHA-256=[name=bo,password=b]\r\n\r\nSCRAM-SHA-256=[name=cy,password=c]")
+	output := s.command(t, formatStandalone+"--add-scram @/DIR/users")
+	for _, name := range []string{"ann", "bo", "cy"} {
+		if !strings.Contains(output, "name='"+name+"'") {
+			t.Errorf("%s is missing: %s", name, output)
+		}
+	}
+}
+
 func TestCredentialsFileWithoutAUserIsRefused(t *testing.T) {
 	s := newStage(t)
 	s.write(t, "users", "")
