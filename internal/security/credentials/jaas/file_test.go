@@ -3,6 +3,7 @@ package jaas
 import (
 	"fmt"
 	"regexp"
+	"strings"
 	"testing"
 )
 
@@ -23,9 +24,23 @@ func TestFileHasSectionsOfModules(t *testing.T) {
 	}
 }
 
+func TestACommentEndsAtACarriageReturn(t *testing.T) {
+	if sections, err := ParseFile("// users\rA { m required; };"); err != nil || len(sections["A"]) != 1 {
+		t.Errorf("%v, %v", sections, err)
+	}
+}
+
+func TestAnErrorNamesCharactersThatCannotBeSeen(t *testing.T) {
+	for text, want := range map[string]string{"A { m\u00a0required; };": "no-break space", "A\x00B\x00 \x00{\x00": "UTF-16"} {
+		if _, err := ParseFile(text); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
+
 func FuzzParseFile(f *testing.F) {
 	f.Add(file)
-	quotesNothing := regexp.MustCompile(`^expected (only UTF-8)?[a-z ,'{;=]{1,50} at byte \d+$`)
+	quotesNothing := regexp.MustCompile(`^expected (only UTF-8)?[a-z ,'{;=]{1,50} at byte \d+(; the text has (NUL bytes, as UTF-16 without a byte-order mark does|a no-break space, which does not separate words))?$`)
 	f.Fuzz(func(t *testing.T, text string) {
 		if _, err := ParseFile(text); err != nil && !quotesNothing.MatchString(err.Error()) {
 			t.Error(err)

@@ -129,7 +129,14 @@ type scanner struct {
 }
 
 func (s *scanner) expected(what string) error {
-	return fmt.Errorf("expected %s at byte %d", what, s.token+1)
+	cause := ""
+	switch {
+	case strings.Contains(s.text, "\x00"):
+		cause = "; the text has NUL bytes, as UTF-16 without a byte-order mark does"
+	case strings.Contains(s.text, "\u00a0"):
+		cause = "; the text has a no-break space, which does not separate words"
+	}
+	return fmt.Errorf("expected %s at byte %d%s", what, s.token+1, cause)
 }
 
 // skipSpace skips white space and comments.
@@ -140,7 +147,7 @@ func (s *scanner) skipSpace() {
 		case rest[0] <= ' ':
 			rest = rest[1:]
 		case strings.HasPrefix(rest, "//"):
-			_, rest, _ = strings.Cut(rest, "\n")
+			rest = strings.TrimLeftFunc(rest, func(r rune) bool { return r != '\n' && r != '\r' })
 		case strings.HasPrefix(rest, "/*"):
 			_, rest, _ = strings.Cut(rest[2:], "*/")
 		default:

@@ -22,7 +22,7 @@ const maxFileSize = 16 << 20
 
 var (
 	errPassword = errors.New("the password is wrong or the store is damaged")
-	errFormat   = errors.New("the content is not PEM, PKCS#12 or JKS")
+	errFormat   = errors.New("the content is not PEM in UTF-8, PKCS#12 or JKS")
 	errNoKey    = errors.New("the store has no private key")
 	errInline   = errors.New("the value must be the path of a file, and not its content")
 )
