@@ -15,6 +15,7 @@ import (
 
 	"barnabas/internal/base/posix"
 	"barnabas/internal/base/properties"
+	"barnabas/internal/base/textfile"
 	"barnabas/internal/security/credentials/jaas"
 	"barnabas/internal/security/credentials/keystore"
 )
@@ -171,6 +172,9 @@ func ReadUsers(path string, roles []string) (*Users, error) {
 		return nil, err
 	}
 	list, err := properties.Parse(text)
+	if invalid, ok := errors.AsType[*textfile.LineError](err); ok {
+		return nil, fmt.Errorf("%s: %w", path, invalid)
+	}
 	if err != nil || len(list) == 0 {
 		return nil, fmt.Errorf("%s must be a properties file with at least one user", path)
 	}

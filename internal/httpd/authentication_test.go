@@ -46,7 +46,7 @@ func TestBasicAuthenticationWithAJAASFile(t *testing.T) {
 }
 
 func TestMistakesInAuthenticationStopTheStart(t *testing.T) {
-	for text, want := range map[string]string{"": "at least one user", "planted\n": "no password", "a: OBF:planted": "not supported", "a: MD5:planted": "32 hexadecimal"} {
+	for text, want := range map[string]string{"": "at least one user", "planted\n": "no password", "a: OBF:planted": "not supported", "a: MD5:planted": "32 hexadecimal", "a\x00:\x00planted": "line 1: the line contains a NUL byte"} {
 		if _, err := ReadUsers(writeFile(t, text), []string{"**"}); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "planted") {
 			t.Errorf("%q: %v, want %q", text, err, want)
 		}

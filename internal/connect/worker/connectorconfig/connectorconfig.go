@@ -138,6 +138,9 @@ func Parse(data []byte) (c Connector, err error) {
 		var list []properties.Property
 		list, err = properties.Parse(data)
 		c.Config = properties.Map(list)
+		if i := slices.IndexFunc(list, func(p properties.Property) bool { return strings.HasPrefix(p.Key, "{") }); i >= 0 {
+			return c, fmt.Errorf("line %d: JSON begins here; remove the text before it, such as a comment", list[i].Line)
+		}
 	}
 	if err != nil {
 		return c, err

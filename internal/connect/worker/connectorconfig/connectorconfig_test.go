@@ -14,6 +14,7 @@ var files = []struct{ text, want string }{
 	{"# comment\r\nname = a \r\nfile=C:\\\\caf\xe9\r\n", `{"a" map["file":"C:\\café" "name":"a"] ""}`},
 	{"\xff\xfe{\x00\"\x00n\x00a\x00m\x00e\x00\"\x00:\x007\x00}\x00", `{"7" map["name":"7"] ""}`},
 	{"{\n\"name\":\"caf\xe9\"}", "line 2: byte 0xE9 is not valid UTF-8; save the file as UTF-8"},
+	{"// exported\n{\n\"name\":\"a\"}", "line 2: JSON begins here; remove the text before it, such as a comment"},
 	{"", "the connector has no name"},
 	{`{"config":{"name":"a"}}`, "the connector has no name"},
 	{`{"name":"a","config":{"name":"b"}}`, `the configuration has the name "b", but the connector is "a"`},
