@@ -72,6 +72,7 @@ func TestLinesAreNeitherGuessedNorRepaired(t *testing.T) {
 		{UTF8, "\x00\x00\xfe\xff\x00\x00\x00a", "the file is UTF-32"},
 		{UTF8, "\xff\xfe\x00\xd8\n\x00b\x00", "line 1: the text is not valid UTF-16LE|b"},
 		{UTF8, "\xff\xfea\x00\n\x00echo1\n", "a|line 2: 8-bit text follows UTF-16"},
+		{UTF16BE, "\x0a\x15", "\u0a15"},
 		{Windows1252, "\x80\n\x81\n\xe9", "€|line 2: the text is not valid windows-1252|é"},
 	} {
 		matches := func(got, want string) bool {

@@ -12,7 +12,7 @@ import (
 )
 
 func TestEveryEncodingGivesTheSameText(t *testing.T) {
-	for _, text := range []string{"", "a", "\r\n{}", "#一\nk=é😀\r\n\n日本\n", "a\n日本", "a\n\u0a15b\u0a15"} {
+	for _, text := range []string{"", "a", "\r\n{}", "#一\nk=é😀\r\n\n日本\n", "a\n日本", "a\n\u0a15b\u0a15", "日\u0a85", "a\n攀", "\u0a15\n"} {
 		all := encodings(Mark + text)
 		all["no mark"] = text
 		for name, data := range all {
