@@ -83,7 +83,8 @@ func (e encoding) first(raw []byte) (r rune, size int) {
 		return 0, 0
 	}
 	if e == asWindows1252 {
-		if r = charmap.Windows1252.DecodeByte(raw[0]); r == utf8.RuneError {
+		r = charmap.Windows1252.DecodeByte(raw[0])
+		if r == utf8.RuneError {
 			return -1, 1
 		}
 		return r, 1
@@ -92,7 +93,8 @@ func (e encoding) first(raw []byte) (r rune, size int) {
 	if e == asUTF16BE {
 		unit = binary.BigEndian.Uint16
 	}
-	if r = rune(unit(raw)); !utf16.IsSurrogate(r) {
+	r = rune(unit(raw))
+	if !utf16.IsSurrogate(r) {
 		return r, 2
 	}
 	if len(raw) < 4 {
