@@ -165,9 +165,6 @@ func (c *Consumer) runCommit(ctx context.Context, commit *offsetCommit, retry fu
 	return persist(ctx, metadataAgain, retry, func() error {
 		for {
 			err := c.sendCommit(ctx, commit)
-			if err == nil {
-				c.recordCommitted(commit.offsets)
-			}
 			if commit.member == nil || err == nil {
 				return memberRefused(err)
 			}
@@ -176,16 +173,6 @@ func (c *Consumer) runCommit(ctx context.Context, commit *offsetCommit, retry fu
 			}
 		}
 	})
-}
-
-func (c *Consumer) recordCommitted(offsets Offsets) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for tp, offset := range offsets {
-		if p := c.partitions[tp]; p != nil && !p.inherited {
-			p.committed = &offset
-		}
-	}
 }
 
 // commitRejected handles the error of a member's commit. A commit that only raced with a

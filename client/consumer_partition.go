@@ -44,8 +44,6 @@ type partitionState struct {
 	probed       bool  // a fetch has succeeded
 	batchBytes   int32 // with fetchMemory: the largest batch of the last response
 
-	committed *OffsetAndMetadata // the last that the consumer has read or written, for Engine; may be nil
-
 	buffer *fetchedRecords // nil if nothing waits for a Poll
 	cursor *handlerCursor  // nil unless the handler of Consume has records of the partition
 

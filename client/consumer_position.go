@@ -253,7 +253,6 @@ func (c *Consumer) lookUpCommitted(partitions []partitionRequest) {
 		case failures[p.TopicPartition] != nil:
 			c.retryOrFailLocked(p, failures[p.TopicPartition])
 		case ok:
-			p.committed = &offset
 			c.setPositionLocked(p, offset.Offset, epochOrUnknown(offset.LeaderEpoch))
 		default:
 			c.resetByPolicyLocked(p, ErrNoOffset)

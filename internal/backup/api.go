@@ -77,8 +77,6 @@ type Status struct {
 	// LastRound is when the last successful round began, and LastComplete the last whose point lacks
 	// nothing. An idle round counts too, and so does the journal's newest point at the start.
 	LastRound, LastComplete time.Time
-	// RoundTime is how long the last successful round took.
-	RoundTime time.Duration
 	// Point is the newest restore point. Its Number is 0 if there is none.
 	Point state.Header
 	// Topics and Partitions count those whose records are copied.

@@ -161,14 +161,13 @@ func (r *Runner) standBy(ctx context.Context, cause error) {
 
 // round runs one round, and records it in the status.
 func (r *Runner) round(ctx context.Context) (Result, error) {
-	began := r.now()
 	result, err := r.openAndRun(ctx)
 	if err != nil && r.session != nil {
 		r.session.invalidateCaches()
 	}
 	r.closeIfBroken()
 	if err == nil || !errors.Is(ctx.Err(), context.Canceled) {
-		r.record(result, err, r.now().Sub(began))
+		r.record(result, err)
 	}
 	return result, err
 }
@@ -240,7 +239,7 @@ func (r *Runner) update(change func(*Status)) {
 	change(&r.status)
 }
 
-func (r *Runner) record(result Result, err error, took time.Duration) {
+func (r *Runner) record(result Result, err error) {
 	if err != nil {
 		r.update(func(s *Status) {
 			s.Err = err
@@ -252,7 +251,6 @@ func (r *Runner) record(result Result, err error, took time.Duration) {
 	r.update(func(s *Status) {
 		s.Err = nil
 		s.Rounds++
-		s.RoundTime = took
 		s.Journal = stats
 		s.countLost(result.Point)
 		r.session.report(result, s)

@@ -173,7 +173,6 @@ func (n *broker) handlerOptions() api.Options {
 	o.GroupSettings = &n.groupRules
 	o.Transactions = n.transactions
 	o.ShareCoordinator = n.shareCoordinator
-	o.ShareStates = n.shareStates
 	o.ShareOffsets = n.shareOffsets
 	o.Shares = n.shares
 	o.Markers = localMarkers{n}

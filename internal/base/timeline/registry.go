@@ -83,9 +83,6 @@ func (r *Registry) Direct(on bool) {
 	r.direct = on
 }
 
-// InFlight is how many changes are neither committed nor undone.
-func (r *Registry) InFlight() int { return len(r.changes) }
-
 // keepLog is the capacity of an empty log that is kept for the next changes.
 const keepLog = 64
 

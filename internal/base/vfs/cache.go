@@ -172,6 +172,3 @@ func (c *Cache) Open() int {
 	defer c.mu.Unlock()
 	return len(c.open)
 }
-
-// Evictions counts the files that were closed to make room.
-func (c *Cache) Evictions() int64 { return c.evictions.Load() }

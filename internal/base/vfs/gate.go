@@ -76,11 +76,3 @@ func (g *Gate) Progress(c Change) (ended uint64, pending bool) {
 	ended = g.counts[c].ended.Load()
 	return ended, g.counts[c].begun.Load() > ended
 }
-
-// Busy is the number of calls inside, for gauges.
-func (g *Gate) Busy() int {
-	if g == nil {
-		return 0
-	}
-	return len(g.slots)
-}

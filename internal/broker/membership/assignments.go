@@ -81,13 +81,6 @@ func (a *Assignments) Assign(r Replica, directory kafka.UUID, done func()) {
 	a.send()
 }
 
-// Pending is how many assignments the controller has not confirmed.
-func (a *Assignments) Pending() int {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return len(a.waiting) + len(a.sent)
-}
-
 // Close stops sending. An answer that comes later changes nothing.
 func (a *Assignments) Close() {
 	a.mu.Lock()

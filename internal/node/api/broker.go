@@ -27,7 +27,6 @@ import (
 	"barnabas/internal/node/quota"
 	"barnabas/internal/node/telemetry"
 	"barnabas/internal/protocol/kafka"
-	"barnabas/internal/protocol/sharestate"
 	"barnabas/internal/protocol/wire"
 	"barnabas/internal/security"
 	"barnabas/internal/security/acl"
@@ -87,10 +86,8 @@ type Options struct {
 	// Markers writes markers to partitions that are led here; Broker alone needs it.
 	Markers   transactions.Partitions
 	Telemetry *telemetry.Manager
-	// ShareCoordinator is the share coordinator of this node, and ShareStates reaches those
-	// of all nodes; Broker alone needs them.
+	// ShareCoordinator is the share coordinator of this node; Broker alone needs it.
 	ShareCoordinator *sharestore.Coordinator
-	ShareStates      sharestate.Store
 	// ShareOffsets changes and describes the offsets of share groups; Broker alone needs it.
 	ShareOffsets *shareoffsets.Coordinator
 	// ValidateSecurity checks a change of the dynamic configuration against the listeners' stores.

@@ -153,9 +153,6 @@ func (c *Conn) Closed() bool {
 // authorized. Its requests no longer wait for memory behind those of clients.
 func (c *Conn) Prioritize() { c.account.Prioritize() }
 
-// Done is closed when the connection ends.
-func (c *Conn) Done() <-chan struct{} { return c.done }
-
 // Close ends the connection at once.
 func (c *Conn) Close() { c.close() }
 

@@ -86,13 +86,6 @@ func (b *backlog) dropLocked(e *list.Element) {
 	delete(b.readers, u.conn)
 }
 
-// held is the number of bytes of all connections.
-func (b *backlog) held() int64 {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.total
-}
-
 // keepBack charges n bytes that the socket does not take, and returns who is to be
 // closed for it.
 func (c *Conn) keepBack(n int64) (slowest []*Conn) {

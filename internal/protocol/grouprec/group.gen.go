@@ -199,9 +199,6 @@ func NewLegacyOffsetCommitKey() *LegacyOffsetCommitKey { return &LegacyOffsetCom
 // Type is the record type.
 func (*LegacyOffsetCommitKey) Type() RecordType { return TypeLegacyOffsetCommit }
 
-// Versions are the lowest and the highest version.
-func (*LegacyOffsetCommitKey) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *LegacyOffsetCommitKey) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("LegacyOffsetCommitKey", version, 0, 0); err != nil {
@@ -267,9 +264,6 @@ func NewLegacyOffsetCommitValue() *LegacyOffsetCommitValue { return &LegacyOffse
 // Type is the record type.
 func (*LegacyOffsetCommitValue) Type() RecordType { return TypeLegacyOffsetCommit }
 
-// Versions are the lowest and the highest version.
-func (*LegacyOffsetCommitValue) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *LegacyOffsetCommitValue) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("LegacyOffsetCommitValue", version, 0, 0); err != nil {
@@ -334,9 +328,6 @@ func NewOffsetCommitKey() *OffsetCommitKey { return &OffsetCommitKey{} }
 
 // Type is the record type.
 func (*OffsetCommitKey) Type() RecordType { return TypeOffsetCommit }
-
-// Versions are the lowest and the highest version.
-func (*OffsetCommitKey) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *OffsetCommitKey) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -410,9 +401,6 @@ func NewOffsetCommitValue() *OffsetCommitValue {
 
 // Type is the record type.
 func (*OffsetCommitValue) Type() RecordType { return TypeOffsetCommit }
-
-// Versions are the lowest and the highest version.
-func (*OffsetCommitValue) Versions() (lowest, highest int16) { return 0, 4 }
 
 // AppendTo appends the message at that version to dst.
 func (m *OffsetCommitValue) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -595,9 +583,6 @@ func NewGroupMetadataKey() *GroupMetadataKey { return &GroupMetadataKey{} }
 // Type is the record type.
 func (*GroupMetadataKey) Type() RecordType { return TypeGroupMetadata }
 
-// Versions are the lowest and the highest version.
-func (*GroupMetadataKey) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *GroupMetadataKey) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("GroupMetadataKey", version, 0, 0); err != nil {
@@ -662,9 +647,6 @@ func NewGroupMetadataValue() *GroupMetadataValue {
 
 // Type is the record type.
 func (*GroupMetadataValue) Type() RecordType { return TypeGroupMetadata }
-
-// Versions are the lowest and the highest version.
-func (*GroupMetadataValue) Versions() (lowest, highest int16) { return 0, 4 }
 
 // AppendTo appends the message at that version to dst.
 func (m *GroupMetadataValue) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -761,9 +743,6 @@ func NewConsumerGroupMetadataKey() *ConsumerGroupMetadataKey { return &ConsumerG
 // Type is the record type.
 func (*ConsumerGroupMetadataKey) Type() RecordType { return TypeConsumerGroupMetadata }
 
-// Versions are the lowest and the highest version.
-func (*ConsumerGroupMetadataKey) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *ConsumerGroupMetadataKey) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("ConsumerGroupMetadataKey", version, 0, 0); err != nil {
@@ -824,9 +803,6 @@ func NewConsumerGroupMetadataValue() *ConsumerGroupMetadataValue {
 
 // Type is the record type.
 func (*ConsumerGroupMetadataValue) Type() RecordType { return TypeConsumerGroupMetadata }
-
-// Versions are the lowest and the highest version.
-func (*ConsumerGroupMetadataValue) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *ConsumerGroupMetadataValue) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -995,9 +971,6 @@ func (*ConsumerGroupPartitionMetadataKey) Type() RecordType {
 	return TypeConsumerGroupPartitionMetadata
 }
 
-// Versions are the lowest and the highest version.
-func (*ConsumerGroupPartitionMetadataKey) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *ConsumerGroupPartitionMetadataKey) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("ConsumerGroupPartitionMetadataKey", version, 0, 0); err != nil {
@@ -1059,9 +1032,6 @@ func NewConsumerGroupPartitionMetadataValue() *ConsumerGroupPartitionMetadataVal
 func (*ConsumerGroupPartitionMetadataValue) Type() RecordType {
 	return TypeConsumerGroupPartitionMetadata
 }
-
-// Versions are the lowest and the highest version.
-func (*ConsumerGroupPartitionMetadataValue) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *ConsumerGroupPartitionMetadataValue) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -1210,9 +1180,6 @@ func NewConsumerGroupMemberMetadataKey() *ConsumerGroupMemberMetadataKey {
 // Type is the record type.
 func (*ConsumerGroupMemberMetadataKey) Type() RecordType { return TypeConsumerGroupMemberMetadata }
 
-// Versions are the lowest and the highest version.
-func (*ConsumerGroupMemberMetadataKey) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *ConsumerGroupMemberMetadataKey) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("ConsumerGroupMemberMetadataKey", version, 0, 0); err != nil {
@@ -1285,9 +1252,6 @@ func NewConsumerGroupMemberMetadataValue() *ConsumerGroupMemberMetadataValue {
 
 // Type is the record type.
 func (*ConsumerGroupMemberMetadataValue) Type() RecordType { return TypeConsumerGroupMemberMetadata }
-
-// Versions are the lowest and the highest version.
-func (*ConsumerGroupMemberMetadataValue) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *ConsumerGroupMemberMetadataValue) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -1418,9 +1382,6 @@ func (*ConsumerGroupTargetAssignmentMetadataKey) Type() RecordType {
 	return TypeConsumerGroupTargetAssignmentMetadata
 }
 
-// Versions are the lowest and the highest version.
-func (*ConsumerGroupTargetAssignmentMetadataKey) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *ConsumerGroupTargetAssignmentMetadataKey) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("ConsumerGroupTargetAssignmentMetadataKey", version, 0, 0); err != nil {
@@ -1483,9 +1444,6 @@ func NewConsumerGroupTargetAssignmentMetadataValue() *ConsumerGroupTargetAssignm
 func (*ConsumerGroupTargetAssignmentMetadataValue) Type() RecordType {
 	return TypeConsumerGroupTargetAssignmentMetadata
 }
-
-// Versions are the lowest and the highest version.
-func (*ConsumerGroupTargetAssignmentMetadataValue) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *ConsumerGroupTargetAssignmentMetadataValue) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -1604,9 +1562,6 @@ func (*ConsumerGroupTargetAssignmentMemberKey) Type() RecordType {
 	return TypeConsumerGroupTargetAssignmentMember
 }
 
-// Versions are the lowest and the highest version.
-func (*ConsumerGroupTargetAssignmentMemberKey) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *ConsumerGroupTargetAssignmentMemberKey) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("ConsumerGroupTargetAssignmentMemberKey", version, 0, 0); err != nil {
@@ -1672,9 +1627,6 @@ func NewConsumerGroupTargetAssignmentMemberValue() *ConsumerGroupTargetAssignmen
 func (*ConsumerGroupTargetAssignmentMemberValue) Type() RecordType {
 	return TypeConsumerGroupTargetAssignmentMember
 }
-
-// Versions are the lowest and the highest version.
-func (*ConsumerGroupTargetAssignmentMemberValue) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *ConsumerGroupTargetAssignmentMemberValue) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -1819,9 +1771,6 @@ func (*ConsumerGroupCurrentMemberAssignmentKey) Type() RecordType {
 	return TypeConsumerGroupCurrentMemberAssignment
 }
 
-// Versions are the lowest and the highest version.
-func (*ConsumerGroupCurrentMemberAssignmentKey) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *ConsumerGroupCurrentMemberAssignmentKey) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("ConsumerGroupCurrentMemberAssignmentKey", version, 0, 0); err != nil {
@@ -1892,9 +1841,6 @@ func NewConsumerGroupCurrentMemberAssignmentValue() *ConsumerGroupCurrentMemberA
 func (*ConsumerGroupCurrentMemberAssignmentValue) Type() RecordType {
 	return TypeConsumerGroupCurrentMemberAssignment
 }
-
-// Versions are the lowest and the highest version.
-func (*ConsumerGroupCurrentMemberAssignmentValue) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *ConsumerGroupCurrentMemberAssignmentValue) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -1996,9 +1942,6 @@ func NewShareGroupMemberMetadataKey() *ShareGroupMemberMetadataKey {
 // Type is the record type.
 func (*ShareGroupMemberMetadataKey) Type() RecordType { return TypeShareGroupMemberMetadata }
 
-// Versions are the lowest and the highest version.
-func (*ShareGroupMemberMetadataKey) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *ShareGroupMemberMetadataKey) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("ShareGroupMemberMetadataKey", version, 0, 0); err != nil {
@@ -2065,9 +2008,6 @@ func NewShareGroupMemberMetadataValue() *ShareGroupMemberMetadataValue {
 
 // Type is the record type.
 func (*ShareGroupMemberMetadataValue) Type() RecordType { return TypeShareGroupMemberMetadata }
-
-// Versions are the lowest and the highest version.
-func (*ShareGroupMemberMetadataValue) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *ShareGroupMemberMetadataValue) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -2146,9 +2086,6 @@ func NewShareGroupMetadataKey() *ShareGroupMetadataKey { return &ShareGroupMetad
 // Type is the record type.
 func (*ShareGroupMetadataKey) Type() RecordType { return TypeShareGroupMetadata }
 
-// Versions are the lowest and the highest version.
-func (*ShareGroupMetadataKey) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *ShareGroupMetadataKey) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("ShareGroupMetadataKey", version, 0, 0); err != nil {
@@ -2207,9 +2144,6 @@ func NewShareGroupMetadataValue() *ShareGroupMetadataValue { return &ShareGroupM
 
 // Type is the record type.
 func (*ShareGroupMetadataValue) Type() RecordType { return TypeShareGroupMetadata }
-
-// Versions are the lowest and the highest version.
-func (*ShareGroupMetadataValue) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *ShareGroupMetadataValue) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -2276,9 +2210,6 @@ func (*ShareGroupTargetAssignmentMetadataKey) Type() RecordType {
 	return TypeShareGroupTargetAssignmentMetadata
 }
 
-// Versions are the lowest and the highest version.
-func (*ShareGroupTargetAssignmentMetadataKey) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *ShareGroupTargetAssignmentMetadataKey) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("ShareGroupTargetAssignmentMetadataKey", version, 0, 0); err != nil {
@@ -2341,9 +2272,6 @@ func NewShareGroupTargetAssignmentMetadataValue() *ShareGroupTargetAssignmentMet
 func (*ShareGroupTargetAssignmentMetadataValue) Type() RecordType {
 	return TypeShareGroupTargetAssignmentMetadata
 }
-
-// Versions are the lowest and the highest version.
-func (*ShareGroupTargetAssignmentMetadataValue) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *ShareGroupTargetAssignmentMetadataValue) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -2425,9 +2353,6 @@ func (*ShareGroupTargetAssignmentMemberKey) Type() RecordType {
 	return TypeShareGroupTargetAssignmentMember
 }
 
-// Versions are the lowest and the highest version.
-func (*ShareGroupTargetAssignmentMemberKey) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *ShareGroupTargetAssignmentMemberKey) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("ShareGroupTargetAssignmentMemberKey", version, 0, 0); err != nil {
@@ -2493,9 +2418,6 @@ func NewShareGroupTargetAssignmentMemberValue() *ShareGroupTargetAssignmentMembe
 func (*ShareGroupTargetAssignmentMemberValue) Type() RecordType {
 	return TypeShareGroupTargetAssignmentMember
 }
-
-// Versions are the lowest and the highest version.
-func (*ShareGroupTargetAssignmentMemberValue) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *ShareGroupTargetAssignmentMemberValue) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -2571,9 +2493,6 @@ func (*ShareGroupCurrentMemberAssignmentKey) Type() RecordType {
 	return TypeShareGroupCurrentMemberAssignment
 }
 
-// Versions are the lowest and the highest version.
-func (*ShareGroupCurrentMemberAssignmentKey) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *ShareGroupCurrentMemberAssignmentKey) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("ShareGroupCurrentMemberAssignmentKey", version, 0, 0); err != nil {
@@ -2642,9 +2561,6 @@ func NewShareGroupCurrentMemberAssignmentValue() *ShareGroupCurrentMemberAssignm
 func (*ShareGroupCurrentMemberAssignmentValue) Type() RecordType {
 	return TypeShareGroupCurrentMemberAssignment
 }
-
-// Versions are the lowest and the highest version.
-func (*ShareGroupCurrentMemberAssignmentValue) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *ShareGroupCurrentMemberAssignmentValue) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -2802,9 +2718,6 @@ func (*ShareGroupStatePartitionMetadataKey) Type() RecordType {
 	return TypeShareGroupStatePartitionMetadata
 }
 
-// Versions are the lowest and the highest version.
-func (*ShareGroupStatePartitionMetadataKey) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *ShareGroupStatePartitionMetadataKey) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("ShareGroupStatePartitionMetadataKey", version, 0, 0); err != nil {
@@ -2868,9 +2781,6 @@ func NewShareGroupStatePartitionMetadataValue() *ShareGroupStatePartitionMetadat
 func (*ShareGroupStatePartitionMetadataValue) Type() RecordType {
 	return TypeShareGroupStatePartitionMetadata
 }
-
-// Versions are the lowest and the highest version.
-func (*ShareGroupStatePartitionMetadataValue) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *ShareGroupStatePartitionMetadataValue) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -2978,9 +2888,6 @@ func (*ConsumerGroupRegularExpressionKey) Type() RecordType {
 	return TypeConsumerGroupRegularExpression
 }
 
-// Versions are the lowest and the highest version.
-func (*ConsumerGroupRegularExpressionKey) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *ConsumerGroupRegularExpressionKey) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("ConsumerGroupRegularExpressionKey", version, 0, 0); err != nil {
@@ -3049,9 +2956,6 @@ func NewConsumerGroupRegularExpressionValue() *ConsumerGroupRegularExpressionVal
 func (*ConsumerGroupRegularExpressionValue) Type() RecordType {
 	return TypeConsumerGroupRegularExpression
 }
-
-// Versions are the lowest and the highest version.
-func (*ConsumerGroupRegularExpressionValue) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *ConsumerGroupRegularExpressionValue) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -3155,9 +3059,6 @@ func NewStreamsGroupMetadataKey() *StreamsGroupMetadataKey { return &StreamsGrou
 // Type is the record type.
 func (*StreamsGroupMetadataKey) Type() RecordType { return TypeStreamsGroupMetadata }
 
-// Versions are the lowest and the highest version.
-func (*StreamsGroupMetadataKey) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *StreamsGroupMetadataKey) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("StreamsGroupMetadataKey", version, 0, 0); err != nil {
@@ -3222,9 +3123,6 @@ func NewStreamsGroupMetadataValue() *StreamsGroupMetadataValue {
 
 // Type is the record type.
 func (*StreamsGroupMetadataValue) Type() RecordType { return TypeStreamsGroupMetadata }
-
-// Versions are the lowest and the highest version.
-func (*StreamsGroupMetadataValue) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *StreamsGroupMetadataValue) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -3415,9 +3313,6 @@ func NewStreamsGroupMemberMetadataKey() *StreamsGroupMemberMetadataKey {
 // Type is the record type.
 func (*StreamsGroupMemberMetadataKey) Type() RecordType { return TypeStreamsGroupMemberMetadata }
 
-// Versions are the lowest and the highest version.
-func (*StreamsGroupMemberMetadataKey) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *StreamsGroupMemberMetadataKey) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("StreamsGroupMemberMetadataKey", version, 0, 0); err != nil {
@@ -3489,9 +3384,6 @@ func NewStreamsGroupMemberMetadataValue() *StreamsGroupMemberMetadataValue {
 
 // Type is the record type.
 func (*StreamsGroupMemberMetadataValue) Type() RecordType { return TypeStreamsGroupMemberMetadata }
-
-// Versions are the lowest and the highest version.
-func (*StreamsGroupMemberMetadataValue) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *StreamsGroupMemberMetadataValue) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -3612,9 +3504,6 @@ func (*StreamsGroupTargetAssignmentMetadataKey) Type() RecordType {
 	return TypeStreamsGroupTargetAssignmentMetadata
 }
 
-// Versions are the lowest and the highest version.
-func (*StreamsGroupTargetAssignmentMetadataKey) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *StreamsGroupTargetAssignmentMetadataKey) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("StreamsGroupTargetAssignmentMetadataKey", version, 0, 0); err != nil {
@@ -3677,9 +3566,6 @@ func NewStreamsGroupTargetAssignmentMetadataValue() *StreamsGroupTargetAssignmen
 func (*StreamsGroupTargetAssignmentMetadataValue) Type() RecordType {
 	return TypeStreamsGroupTargetAssignmentMetadata
 }
-
-// Versions are the lowest and the highest version.
-func (*StreamsGroupTargetAssignmentMetadataValue) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *StreamsGroupTargetAssignmentMetadataValue) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -3798,9 +3684,6 @@ func (*StreamsGroupTargetAssignmentMemberKey) Type() RecordType {
 	return TypeStreamsGroupTargetAssignmentMember
 }
 
-// Versions are the lowest and the highest version.
-func (*StreamsGroupTargetAssignmentMemberKey) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *StreamsGroupTargetAssignmentMemberKey) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("StreamsGroupTargetAssignmentMemberKey", version, 0, 0); err != nil {
@@ -3868,9 +3751,6 @@ func NewStreamsGroupTargetAssignmentMemberValue() *StreamsGroupTargetAssignmentM
 func (*StreamsGroupTargetAssignmentMemberValue) Type() RecordType {
 	return TypeStreamsGroupTargetAssignmentMember
 }
-
-// Versions are the lowest and the highest version.
-func (*StreamsGroupTargetAssignmentMemberValue) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *StreamsGroupTargetAssignmentMemberValue) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -4047,9 +3927,6 @@ func (*StreamsGroupCurrentMemberAssignmentKey) Type() RecordType {
 	return TypeStreamsGroupCurrentMemberAssignment
 }
 
-// Versions are the lowest and the highest version.
-func (*StreamsGroupCurrentMemberAssignmentKey) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *StreamsGroupCurrentMemberAssignmentKey) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("StreamsGroupCurrentMemberAssignmentKey", version, 0, 0); err != nil {
@@ -4124,9 +4001,6 @@ func NewStreamsGroupCurrentMemberAssignmentValue() *StreamsGroupCurrentMemberAss
 func (*StreamsGroupCurrentMemberAssignmentValue) Type() RecordType {
 	return TypeStreamsGroupCurrentMemberAssignment
 }
-
-// Versions are the lowest and the highest version.
-func (*StreamsGroupCurrentMemberAssignmentValue) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *StreamsGroupCurrentMemberAssignmentValue) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -4541,9 +4415,6 @@ func NewStreamsGroupTopologyKey() *StreamsGroupTopologyKey { return &StreamsGrou
 // Type is the record type.
 func (*StreamsGroupTopologyKey) Type() RecordType { return TypeStreamsGroupTopology }
 
-// Versions are the lowest and the highest version.
-func (*StreamsGroupTopologyKey) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *StreamsGroupTopologyKey) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("StreamsGroupTopologyKey", version, 0, 0); err != nil {
@@ -4602,9 +4473,6 @@ func NewStreamsGroupTopologyValue() *StreamsGroupTopologyValue { return &Streams
 
 // Type is the record type.
 func (*StreamsGroupTopologyValue) Type() RecordType { return TypeStreamsGroupTopology }
-
-// Versions are the lowest and the highest version.
-func (*StreamsGroupTopologyValue) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *StreamsGroupTopologyValue) AppendTo(dst []byte, version int16) ([]byte, error) {

@@ -15,8 +15,6 @@ type RecordType int16
 type Message interface {
 	// Type is the record type, the same for a key and its value.
 	Type() RecordType
-	// Versions are the lowest and the highest version.
-	Versions() (lowest, highest int16)
 	// AppendTo appends the message, without what stands before it, to dst.
 	AppendTo(dst []byte, version int16) ([]byte, error)
 	// ReadFrom sets the message to what src says and returns the bytes behind it.

@@ -98,9 +98,6 @@ func NewShareSnapshotKey() *ShareSnapshotKey { return &ShareSnapshotKey{} }
 // Type is the record type.
 func (*ShareSnapshotKey) Type() RecordType { return TypeShareSnapshot }
 
-// Versions are the lowest and the highest version.
-func (*ShareSnapshotKey) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *ShareSnapshotKey) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("ShareSnapshotKey", version, 0, 0); err != nil {
@@ -175,9 +172,6 @@ func NewShareSnapshotValue() *ShareSnapshotValue {
 
 // Type is the record type.
 func (*ShareSnapshotValue) Type() RecordType { return TypeShareSnapshot }
-
-// Versions are the lowest and the highest version.
-func (*ShareSnapshotValue) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *ShareSnapshotValue) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -292,9 +286,6 @@ func NewShareUpdateKey() *ShareUpdateKey { return &ShareUpdateKey{} }
 // Type is the record type.
 func (*ShareUpdateKey) Type() RecordType { return TypeShareUpdate }
 
-// Versions are the lowest and the highest version.
-func (*ShareUpdateKey) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *ShareUpdateKey) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("ShareUpdateKey", version, 0, 0); err != nil {
@@ -365,9 +356,6 @@ func NewShareUpdateValue() *ShareUpdateValue { return &ShareUpdateValue{Delivery
 
 // Type is the record type.
 func (*ShareUpdateValue) Type() RecordType { return TypeShareUpdate }
-
-// Versions are the lowest and the highest version.
-func (*ShareUpdateValue) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *ShareUpdateValue) AppendTo(dst []byte, version int16) ([]byte, error) {

@@ -128,12 +128,6 @@ func (b *Bucket) GetObject(ctx context.Context, name string, limit int64) ([]byt
 	return data, objectError(key, err)
 }
 
-// DeleteObject succeeds also if the object does not exist.
-func (b *Bucket) DeleteObject(ctx context.Context, name string) error {
-	key := b.layout.Prefix + name
-	return objectError(key, b.store.Delete(ctx, key))
-}
-
 func (b *Bucket) put(ctx context.Context, key string, body objectstore.Body) error {
 	return objectError(key, b.store.Put(ctx, key, body, objectstore.PutOptions{}))
 }

@@ -166,9 +166,6 @@ func NewRemoteLogSegmentMetadataRecord() *RemoteLogSegmentMetadataRecord {
 // Type is the record type.
 func (*RemoteLogSegmentMetadataRecord) Type() RecordType { return TypeRemoteLogSegmentMetadata }
 
-// Versions are the lowest and the highest version.
-func (*RemoteLogSegmentMetadataRecord) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *RemoteLogSegmentMetadataRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("RemoteLogSegmentMetadataRecord", version, 0, 0); err != nil {
@@ -309,9 +306,6 @@ func (*RemoteLogSegmentMetadataUpdateRecord) Type() RecordType {
 	return TypeRemoteLogSegmentMetadataUpdate
 }
 
-// Versions are the lowest and the highest version.
-func (*RemoteLogSegmentMetadataUpdateRecord) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *RemoteLogSegmentMetadataUpdateRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("RemoteLogSegmentMetadataUpdateRecord", version, 0, 0); err != nil {
@@ -401,9 +395,6 @@ func (*RemotePartitionDeleteMetadataRecord) Type() RecordType {
 	return TypeRemotePartitionDeleteMetadata
 }
 
-// Versions are the lowest and the highest version.
-func (*RemotePartitionDeleteMetadataRecord) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *RemotePartitionDeleteMetadataRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("RemotePartitionDeleteMetadataRecord", version, 0, 0); err != nil {
@@ -491,9 +482,6 @@ func NewRemoteLogSegmentMetadataSnapshotRecord() *RemoteLogSegmentMetadataSnapsh
 func (*RemoteLogSegmentMetadataSnapshotRecord) Type() RecordType {
 	return TypeRemoteLogSegmentMetadataSnapshot
 }
-
-// Versions are the lowest and the highest version.
-func (*RemoteLogSegmentMetadataSnapshotRecord) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *RemoteLogSegmentMetadataSnapshotRecord) AppendTo(dst []byte, version int16) ([]byte, error) {

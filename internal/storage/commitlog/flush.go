@@ -42,9 +42,6 @@ type flushPart struct {
 	snapshot kafka.Offset // the producer snapshot that its roll wrote; -1: none
 }
 
-// UpTo is the offset below which everything is durable after the Sync.
-func (f *Flushing) UpTo() kafka.Offset { return f.upTo }
-
 // BeginFlush, under the lock, notes what must be synced so that everything below
 // upTo is durable; ok is false if all of it is.
 func (l *Log) BeginFlush(upTo kafka.Offset) (f *Flushing, ok bool) {

@@ -280,9 +280,6 @@ func (l *Log) BeginVerification(now kafka.TimestampMs, v producerstate.Verificat
 	return l.producers.Verify(now, v), false
 }
 
-// ProducerCount is the number of producers whose state is kept.
-func (l *Log) ProducerCount() int { return l.producers.Len() }
-
 // ExpireProducers forgets producers that have been silent too long. It returns when the next one
 // expires unless the log changes, or math.MaxInt64.
 func (l *Log) ExpireProducers(now kafka.TimestampMs) (next kafka.TimestampMs) {

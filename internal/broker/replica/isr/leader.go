@@ -132,12 +132,6 @@ func (l *Leader) SetMinISR(n int) {
 	l.advance()
 }
 
-// HighWatermark is the offset below which records are committed.
-func (l *Leader) HighWatermark() kafka.Offset { return l.highWatermark }
-
-// ISR is the committed in-sync set. The caller does not change it.
-func (l *Leader) ISR() []kafka.BrokerID { return l.isr }
-
 // Replicas says how many replicas the partition has.
 func (l *Leader) Replicas() int { return len(l.followers) + 1 }
 
@@ -145,9 +139,6 @@ func (l *Leader) Replicas() int { return len(l.followers) + 1 }
 func (l *Leader) AllInSync() bool {
 	return !slices.ContainsFunc(l.followers, func(f follower) bool { return f.logEnd == kafka.NoOffset || !slices.Contains(l.isr, f.id) })
 }
-
-// PartitionEpoch is that of the last registration that the leader knows.
-func (l *Leader) PartitionEpoch() kafka.PartitionEpoch { return l.partitionEpoch }
 
 // BelowMinISR says whether acks=all is refused and the high watermark stands
 // (I5). No more can be asked for than there are replicas.

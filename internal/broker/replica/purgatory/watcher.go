@@ -44,9 +44,6 @@ func (w *Watcher) word(slot int) *atomic.Uint64 {
 	return w.rest[slot/64-1]
 }
 
-// Mark marks a slot for the owner's next look.
-func (w *Watcher) Mark(slot int) { w.word(slot).Or(1 << (slot % 64)) }
-
 // Take moves all marks into set.
 func (w *Watcher) Take(set *Slots) {
 	set.grow(1 + len(w.rest))

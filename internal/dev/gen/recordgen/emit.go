@@ -114,8 +114,6 @@ func (e *emitter) methods(b *block) {
 		e.p("// Type is the record type.")
 		e.p("func (*%s) Type() RecordType { return %s }\n", n, typeConst(n))
 	}
-	e.p("// Versions are the lowest and the highest version.")
-	e.p("func (*%s) Versions() (lowest, highest int16) { return %d, %d }\n", n, b.versions.from, b.versions.to)
 	e.p("// AppendTo appends the message at that version to dst.")
 	e.p("func (m *%s) AppendTo(dst []byte, version int16) ([]byte, error) {", n)
 	e.p("if err := msgfmt.CheckVersion(%q, version, %d, %d); err != nil { return dst, err }", n, b.versions.from, b.versions.to)

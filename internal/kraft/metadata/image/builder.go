@@ -25,15 +25,9 @@ func NewBuilder(base *Image) *Builder {
 	return &Builder{base: base, img: *base, owner: immut.NewOwner()}
 }
 
-// Base is the image that the builder began with.
-func (b *Builder) Base() *Image { return b.base }
-
 // Current is what the records so far give. It changes with the next Replay and must
 // not be kept; so do the topics and partitions in it.
 func (b *Builder) Current() *Image { return &b.img }
-
-// Changed says whether a record changed something so far. NoOp records do not.
-func (b *Builder) Changed() bool { return b.changes.any() }
 
 // Build returns the image of base and the records so far, and what changed since
 // base. The builder may go on from there; a later Build tells the changes since base

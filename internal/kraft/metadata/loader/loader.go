@@ -99,9 +99,6 @@ func New(opts Options) *Loader {
 	return l
 }
 
-// Image is the last image that all publishers were given; an empty one before that.
-func (l *Loader) Image() *image.Image { return l.shown.Load() }
-
 // Loaded is the image of all that was applied, be it published or not. What belongs to
 // an open metadata transaction is left out.
 func (l *Loader) Loaded() *image.Image { return l.loaded.Load() }

@@ -22,7 +22,6 @@ const (
 type ControlRecord interface {
 	// ControlType is the type that goes into the key.
 	ControlType() ControlType
-	Versions() (lowest, highest int16)
 	AppendTo(dst []byte, version int16) ([]byte, error)
 	ReadFrom(src []byte, version int16) (rest []byte, err error)
 	AppendJSON(dst []byte, version int16) []byte

@@ -259,9 +259,6 @@ func NewRegisterBrokerRecord() *RegisterBrokerRecord { return &RegisterBrokerRec
 // Type is the record type.
 func (*RegisterBrokerRecord) Type() RecordType { return TypeRegisterBroker }
 
-// Versions are the lowest and the highest version.
-func (*RegisterBrokerRecord) Versions() (lowest, highest int16) { return 0, 4 }
-
 // AppendTo appends the message at that version to dst.
 func (m *RegisterBrokerRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("RegisterBrokerRecord", version, 0, 4); err != nil {
@@ -458,9 +455,6 @@ func NewUnregisterBrokerRecord() *UnregisterBrokerRecord { return &UnregisterBro
 // Type is the record type.
 func (*UnregisterBrokerRecord) Type() RecordType { return TypeUnregisterBroker }
 
-// Versions are the lowest and the highest version.
-func (*UnregisterBrokerRecord) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *UnregisterBrokerRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("UnregisterBrokerRecord", version, 0, 0); err != nil {
@@ -525,9 +519,6 @@ func NewTopicRecord() *TopicRecord { return &TopicRecord{} }
 
 // Type is the record type.
 func (*TopicRecord) Type() RecordType { return TypeTopic }
-
-// Versions are the lowest and the highest version.
-func (*TopicRecord) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *TopicRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -609,9 +600,6 @@ func NewPartitionRecord() *PartitionRecord {
 
 // Type is the record type.
 func (*PartitionRecord) Type() RecordType { return TypePartition }
-
-// Versions are the lowest and the highest version.
-func (*PartitionRecord) Versions() (lowest, highest int16) { return 0, 2 }
 
 // AppendTo appends the message at that version to dst.
 func (m *PartitionRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -838,9 +826,6 @@ func NewConfigRecord() *ConfigRecord { return &ConfigRecord{} }
 // Type is the record type.
 func (*ConfigRecord) Type() RecordType { return TypeConfig }
 
-// Versions are the lowest and the highest version.
-func (*ConfigRecord) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *ConfigRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("ConfigRecord", version, 0, 0); err != nil {
@@ -925,9 +910,6 @@ func NewPartitionChangeRecord() *PartitionChangeRecord {
 
 // Type is the record type.
 func (*PartitionChangeRecord) Type() RecordType { return TypePartitionChange }
-
-// Versions are the lowest and the highest version.
-func (*PartitionChangeRecord) Versions() (lowest, highest int16) { return 0, 2 }
 
 // AppendTo appends the message at that version to dst.
 func (m *PartitionChangeRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -1202,9 +1184,6 @@ func NewFenceBrokerRecord() *FenceBrokerRecord { return &FenceBrokerRecord{} }
 // Type is the record type.
 func (*FenceBrokerRecord) Type() RecordType { return TypeFenceBroker }
 
-// Versions are the lowest and the highest version.
-func (*FenceBrokerRecord) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *FenceBrokerRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("FenceBrokerRecord", version, 0, 0); err != nil {
@@ -1270,9 +1249,6 @@ func NewUnfenceBrokerRecord() *UnfenceBrokerRecord { return &UnfenceBrokerRecord
 // Type is the record type.
 func (*UnfenceBrokerRecord) Type() RecordType { return TypeUnfenceBroker }
 
-// Versions are the lowest and the highest version.
-func (*UnfenceBrokerRecord) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *UnfenceBrokerRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("UnfenceBrokerRecord", version, 0, 0); err != nil {
@@ -1336,9 +1312,6 @@ func NewRemoveTopicRecord() *RemoveTopicRecord { return &RemoveTopicRecord{} }
 
 // Type is the record type.
 func (*RemoveTopicRecord) Type() RecordType { return TypeRemoveTopic }
-
-// Versions are the lowest and the highest version.
-func (*RemoveTopicRecord) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *RemoveTopicRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -1405,9 +1378,6 @@ func NewDelegationTokenRecord() *DelegationTokenRecord { return &DelegationToken
 
 // Type is the record type.
 func (*DelegationTokenRecord) Type() RecordType { return TypeDelegationToken }
-
-// Versions are the lowest and the highest version.
-func (*DelegationTokenRecord) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *DelegationTokenRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -1507,9 +1477,6 @@ func NewUserScramCredentialRecord() *UserScramCredentialRecord { return &UserScr
 // Type is the record type.
 func (*UserScramCredentialRecord) Type() RecordType { return TypeUserScramCredential }
 
-// Versions are the lowest and the highest version.
-func (*UserScramCredentialRecord) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *UserScramCredentialRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("UserScramCredentialRecord", version, 0, 0); err != nil {
@@ -1590,9 +1557,6 @@ func NewFeatureLevelRecord() *FeatureLevelRecord { return &FeatureLevelRecord{} 
 
 // Type is the record type.
 func (*FeatureLevelRecord) Type() RecordType { return TypeFeatureLevel }
-
-// Versions are the lowest and the highest version.
-func (*FeatureLevelRecord) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *FeatureLevelRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -1692,9 +1656,6 @@ func NewClientQuotaRecord() *ClientQuotaRecord { return &ClientQuotaRecord{} }
 // Type is the record type.
 func (*ClientQuotaRecord) Type() RecordType { return TypeClientQuota }
 
-// Versions are the lowest and the highest version.
-func (*ClientQuotaRecord) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *ClientQuotaRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("ClientQuotaRecord", version, 0, 0); err != nil {
@@ -1782,9 +1743,6 @@ func NewProducerIdsRecord() *ProducerIdsRecord { return &ProducerIdsRecord{Broke
 // Type is the record type.
 func (*ProducerIdsRecord) Type() RecordType { return TypeProducerIds }
 
-// Versions are the lowest and the highest version.
-func (*ProducerIdsRecord) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *ProducerIdsRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("ProducerIdsRecord", version, 0, 0); err != nil {
@@ -1863,9 +1821,6 @@ func NewBrokerRegistrationChangeRecord() *BrokerRegistrationChangeRecord {
 
 // Type is the record type.
 func (*BrokerRegistrationChangeRecord) Type() RecordType { return TypeBrokerRegistrationChange }
-
-// Versions are the lowest and the highest version.
-func (*BrokerRegistrationChangeRecord) Versions() (lowest, highest int16) { return 0, 3 }
 
 // AppendTo appends the message at that version to dst.
 func (m *BrokerRegistrationChangeRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -2027,9 +1982,6 @@ func NewAccessControlEntryRecord() *AccessControlEntryRecord { return &AccessCon
 // Type is the record type.
 func (*AccessControlEntryRecord) Type() RecordType { return TypeAccessControlEntry }
 
-// Versions are the lowest and the highest version.
-func (*AccessControlEntryRecord) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *AccessControlEntryRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("AccessControlEntryRecord", version, 0, 0); err != nil {
@@ -2120,9 +2072,6 @@ func NewRemoveAccessControlEntryRecord() *RemoveAccessControlEntryRecord {
 // Type is the record type.
 func (*RemoveAccessControlEntryRecord) Type() RecordType { return TypeRemoveAccessControlEntry }
 
-// Versions are the lowest and the highest version.
-func (*RemoveAccessControlEntryRecord) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *RemoveAccessControlEntryRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("RemoveAccessControlEntryRecord", version, 0, 0); err != nil {
@@ -2182,9 +2131,6 @@ func NewNoOpRecord() *NoOpRecord { return &NoOpRecord{} }
 // Type is the record type.
 func (*NoOpRecord) Type() RecordType { return TypeNoOp }
 
-// Versions are the lowest and the highest version.
-func (*NoOpRecord) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *NoOpRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("NoOpRecord", version, 0, 0); err != nil {
@@ -2241,9 +2187,6 @@ func NewZkMigrationStateRecord() *ZkMigrationStateRecord { return &ZkMigrationSt
 
 // Type is the record type.
 func (*ZkMigrationStateRecord) Type() RecordType { return TypeZkMigrationState }
-
-// Versions are the lowest and the highest version.
-func (*ZkMigrationStateRecord) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *ZkMigrationStateRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -2308,9 +2251,6 @@ func NewRemoveUserScramCredentialRecord() *RemoveUserScramCredentialRecord {
 // Type is the record type.
 func (*RemoveUserScramCredentialRecord) Type() RecordType { return TypeRemoveUserScramCredential }
 
-// Versions are the lowest and the highest version.
-func (*RemoveUserScramCredentialRecord) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *RemoveUserScramCredentialRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("RemoveUserScramCredentialRecord", version, 0, 0); err != nil {
@@ -2374,9 +2314,6 @@ func NewBeginTransactionRecord() *BeginTransactionRecord { return &BeginTransact
 
 // Type is the record type.
 func (*BeginTransactionRecord) Type() RecordType { return TypeBeginTransaction }
-
-// Versions are the lowest and the highest version.
-func (*BeginTransactionRecord) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *BeginTransactionRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -2451,9 +2388,6 @@ func NewEndTransactionRecord() *EndTransactionRecord { return &EndTransactionRec
 // Type is the record type.
 func (*EndTransactionRecord) Type() RecordType { return TypeEndTransaction }
 
-// Versions are the lowest and the highest version.
-func (*EndTransactionRecord) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *EndTransactionRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("EndTransactionRecord", version, 0, 0); err != nil {
@@ -2509,9 +2443,6 @@ func NewAbortTransactionRecord() *AbortTransactionRecord { return &AbortTransact
 
 // Type is the record type.
 func (*AbortTransactionRecord) Type() RecordType { return TypeAbortTransaction }
-
-// Versions are the lowest and the highest version.
-func (*AbortTransactionRecord) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *AbortTransactionRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -2589,9 +2520,6 @@ func NewRemoveDelegationTokenRecord() *RemoveDelegationTokenRecord {
 // Type is the record type.
 func (*RemoveDelegationTokenRecord) Type() RecordType { return TypeRemoveDelegationToken }
 
-// Versions are the lowest and the highest version.
-func (*RemoveDelegationTokenRecord) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *RemoveDelegationTokenRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("RemoveDelegationTokenRecord", version, 0, 0); err != nil {
@@ -2655,9 +2583,6 @@ func NewRegisterControllerRecord() *RegisterControllerRecord { return &RegisterC
 
 // Type is the record type.
 func (*RegisterControllerRecord) Type() RecordType { return TypeRegisterController }
-
-// Versions are the lowest and the highest version.
-func (*RegisterControllerRecord) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *RegisterControllerRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -2760,9 +2685,6 @@ func NewClearElrRecord() *ClearElrRecord { return &ClearElrRecord{} }
 // Type is the record type.
 func (*ClearElrRecord) Type() RecordType { return TypeClearElr }
 
-// Versions are the lowest and the highest version.
-func (*ClearElrRecord) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *ClearElrRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("ClearElrRecord", version, 0, 0); err != nil {
@@ -2824,9 +2746,6 @@ func NewUnregisterControllerRecord() *UnregisterControllerRecord {
 
 // Type is the record type.
 func (*UnregisterControllerRecord) Type() RecordType { return TypeUnregisterController }
-
-// Versions are the lowest and the highest version.
-func (*UnregisterControllerRecord) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *UnregisterControllerRecord) AppendTo(dst []byte, version int16) ([]byte, error) {

@@ -65,7 +65,6 @@ func vectors(t testing.TB) []vector {
 
 // codec is what data and control records share.
 type codec interface {
-	Versions() (lowest, highest int16)
 	AppendTo(dst []byte, version int16) ([]byte, error)
 	ReadFrom(src []byte, version int16) (rest []byte, err error)
 	AppendJSON(dst []byte, version int16) []byte
@@ -220,8 +219,7 @@ func TestEmptyListIsNotNull(t *testing.T) {
 	whole.EligibleLeaderReplicas, whole.LastKnownElr = []kafka.BrokerID{}, []kafka.BrokerID{}
 	broker := NewBrokerRegistrationChangeRecord()
 	broker.CordonedLogDirs = []kafka.UUID{}
-	for _, m := range []Message{change, whole, broker} {
-		_, highest := m.Versions()
+	for m, highest := range map[Message]int16{change: 2, whole: 2, broker: 3} {
 		frame, err := Encode(nil, m, highest)
 		if err != nil {
 			t.Fatal(err)

@@ -59,9 +59,6 @@ type LeaderChangeMessage struct {
 // NewLeaderChangeMessage returns the message with each field at its default.
 func NewLeaderChangeMessage() *LeaderChangeMessage { return &LeaderChangeMessage{} }
 
-// Versions are the lowest and the highest version.
-func (*LeaderChangeMessage) Versions() (lowest, highest int16) { return 0, 1 }
-
 // AppendTo appends the message at that version to dst.
 func (m *LeaderChangeMessage) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("LeaderChangeMessage", version, 0, 1); err != nil {
@@ -157,9 +154,6 @@ type SnapshotHeaderRecord struct {
 // NewSnapshotHeaderRecord returns the message with each field at its default.
 func NewSnapshotHeaderRecord() *SnapshotHeaderRecord { return &SnapshotHeaderRecord{} }
 
-// Versions are the lowest and the highest version.
-func (*SnapshotHeaderRecord) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *SnapshotHeaderRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("SnapshotHeaderRecord", version, 0, 0); err != nil {
@@ -221,9 +215,6 @@ type SnapshotFooterRecord struct {
 // NewSnapshotFooterRecord returns the message with each field at its default.
 func NewSnapshotFooterRecord() *SnapshotFooterRecord { return &SnapshotFooterRecord{} }
 
-// Versions are the lowest and the highest version.
-func (*SnapshotFooterRecord) Versions() (lowest, highest int16) { return 0, 0 }
-
 // AppendTo appends the message at that version to dst.
 func (m *SnapshotFooterRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
 	if err := msgfmt.CheckVersion("SnapshotFooterRecord", version, 0, 0); err != nil {
@@ -281,9 +272,6 @@ type KRaftVersionRecord struct {
 
 // NewKRaftVersionRecord returns the message with each field at its default.
 func NewKRaftVersionRecord() *KRaftVersionRecord { return &KRaftVersionRecord{} }
-
-// Versions are the lowest and the highest version.
-func (*KRaftVersionRecord) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *KRaftVersionRecord) AppendTo(dst []byte, version int16) ([]byte, error) {
@@ -462,9 +450,6 @@ type VotersRecord struct {
 
 // NewVotersRecord returns the message with each field at its default.
 func NewVotersRecord() *VotersRecord { return &VotersRecord{} }
-
-// Versions are the lowest and the highest version.
-func (*VotersRecord) Versions() (lowest, highest int16) { return 0, 0 }
 
 // AppendTo appends the message at that version to dst.
 func (m *VotersRecord) AppendTo(dst []byte, version int16) ([]byte, error) {

@@ -1,0 +1,4 @@
+package timeline
+
+// InFlight is how many changes are neither committed nor undone.
+func (r *Registry) InFlight() int { return len(r.changes) }
