@@ -14,6 +14,7 @@ import (
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/source"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/instant"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
 )
@@ -280,7 +281,7 @@ func (c *modelCluster) compact(l *modelLog) {
 		if b.last >= limit || (b.marker && used[b.txn]) {
 			return false
 		}
-		b.cleaned = earlier(b.cleaned, c.clock)
+		b.cleaned = instant.Sooner(b.cleaned, c.clock)
 		expired := c.clock.Sub(b.cleaned) > defaultDeleteRetention
 		if b.marker {
 			return expired

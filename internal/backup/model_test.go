@@ -14,6 +14,7 @@ import (
 
 	"barnabas/internal/backup/journal"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/instant"
 	"barnabas/internal/objectstore/memstore"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
@@ -306,7 +307,7 @@ func (v pointCheck) records() error {
 			case v.complete && !l.topic.deleted && !f.truncated.IsZero() && f.truncated.Before(v.Began):
 				return fmt.Errorf("%s was truncated", f)
 			default:
-				lost = earlier(lost, f.truncated)
+				lost = instant.Sooner(lost, f.truncated)
 			}
 		}
 	}

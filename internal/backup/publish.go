@@ -9,6 +9,7 @@ import (
 
 	"barnabas/internal/backup/cut"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/instant"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 )
@@ -209,18 +210,10 @@ func (r *round) setOldestMissing(p *partition) {
 	case p.err == nil && r.protectedEnd(p) >= p.Wanted:
 		p.Oldest = time.Time{}
 	case p.gotBatches && p.Progress.Newest > 0 && r.protectedEnd(p) == p.Progress.Copied:
-		p.Oldest = earlier(time.UnixMilli(p.Progress.Newest).UTC(), r.began)
+		p.Oldest = instant.Sooner(time.UnixMilli(p.Progress.Newest).UTC(), r.began)
 	case p.Oldest.IsZero():
 		p.Oldest = cmp.Or(r.lastBegan, r.began)
 	}
-}
-
-// earlier returns the earlier of the times that are not zero.
-func earlier(a, b time.Time) time.Time {
-	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
-		return b
-	}
-	return a
 }
 
 func (r *round) nextState() *state.State {
@@ -256,7 +249,7 @@ func (r *round) exposures() map[state.ID]Exposure {
 		var exposure Exposure
 		for _, p := range t.partitions {
 			exposure.Offsets += int64(max(0, p.Wanted-r.protectedEnd(p)))
-			exposure.Oldest = earlier(exposure.Oldest, p.Oldest)
+			exposure.Oldest = instant.Sooner(exposure.Oldest, p.Oldest)
 		}
 		if exposure != (Exposure{}) && t.Kind == state.Copied {
 			exposures[t.id] = exposure
@@ -293,7 +286,7 @@ func (s *session) report(result Result, status *Status) {
 	for p := range s.partitionsToFetch {
 		for _, t := range p.Transactions {
 			if !t.Committed && !t.Included {
-				status.OldestTransaction = earlier(status.OldestTransaction, cmp.Or(t.Since, s.opened))
+				status.OldestTransaction = instant.Sooner(status.OldestTransaction, cmp.Or(t.Since, s.opened))
 			}
 		}
 	}

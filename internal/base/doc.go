@@ -9,6 +9,7 @@
 //	serial, workers, wheel, clock   executors and time
 //	retry                           pauses and log limits for loops that repeat a step
 //	progress                        when a wait for a node or a disk has lasted too long
+//	phrase, instant                 counts, lists and cut texts in messages; min and max for times
 //	chans, ptr                      channels that stop or wake a goroutine; nullable values
 //	sorting                         sorts for cold code, which compile quickly
 //	immut, timeline                 immutable maps, and maps that roll back

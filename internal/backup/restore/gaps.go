@@ -1,11 +1,10 @@
 package restore
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 )
@@ -108,9 +107,4 @@ func (p *Plan) describeLag(topics []*Topic) {
 }
 
 // listNames joins the first maxListed names, and counts the others.
-func listNames(names []string) string {
-	if len(names) <= maxListed {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:maxListed], ", "), len(names)-maxListed)
-}
+func listNames(names []string) string { return phrase.FirstFew(names, maxListed, ", ") }

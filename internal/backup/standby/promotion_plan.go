@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -16,6 +15,7 @@ import (
 	"barnabas/internal/backup/journal"
 	"barnabas/internal/backup/restore"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
 )
@@ -291,11 +291,6 @@ func (p *promotion) describeRevokedACLs(ctx context.Context, report *Report) err
 }
 
 // listNames joins the first maxNamed names, and counts the others.
-func listNames(names []string) string {
-	if len(names) <= maxNamed {
-		return strings.Join(names, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNamed], ", "), len(names)-maxNamed)
-}
+func listNames(names []string) string { return phrase.FirstFew(names, maxNamed, ", ") }
 
 func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/base/instant"
 	"barnabas/internal/base/serial"
 	"barnabas/internal/base/wheel"
 	"barnabas/internal/broker/share/inflight"
@@ -175,8 +176,8 @@ func (p *partition) advance() {
 		return
 	}
 	// A timer that is too early only costs a look, so it is not moved for each acquisition.
-	due = earliest(earliest(due, p.store.retryAt), p.readAgain)
-	due = earliest(due, p.logExhaustedIfDue())
+	due = instant.Sooner(instant.Sooner(due, p.store.retryAt), p.readAgain)
+	due = instant.Sooner(due, p.logExhaustedIfDue())
 	if !due.IsZero() && (p.due.IsZero() || due.Before(p.due)) {
 		p.due = due
 		p.m.opts.Wheel.Schedule(&p.timer, due, p.wakeLater)
@@ -186,14 +187,6 @@ func (p *partition) advance() {
 // idle reports whether the share coordinator has everything that is worth keeping, apart from locks.
 func (p *partition) idle() bool {
 	return !p.store.busy && (p.core == nil || (p.store.retryAt.IsZero() && p.counted.Archiving == 0))
-}
-
-// earliest returns the earlier of two times, of which a zero one does not count.
-func earliest(a, b time.Time) time.Time {
-	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
-		return b
-	}
-	return a
 }
 
 // sendLetters passes on the records that are stored as waiting for a dead letter.

@@ -14,6 +14,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/properties"
+	"barnabas/internal/base/retry"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/secure"
 	"barnabas/internal/clientkit/cloudclient"
@@ -197,14 +198,7 @@ func consumeDemo(ctx context.Context, kafka client.Properties, log *slog.Logger)
 			logged = err.Error()
 			log.Warn("the consumer cannot read", "error", err)
 		}
-		pause(ctx, 5*time.Second)
+		retry.Sleep(ctx, 5*time.Second)
 	}
 	return nil
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"barnabas/internal/base/httpclient"
 	"barnabas/internal/base/properties"
+	"barnabas/internal/base/retry"
 	"barnabas/internal/cli/secure"
 )
 
@@ -60,7 +61,7 @@ func (w *workerClient) putConnector(ctx context.Context, name string, config map
 	if err != nil {
 		return err
 	}
-	for deadline := time.Now().Add(serviceStartTimeout); ; pause(ctx, 100*time.Millisecond) {
+	for deadline := time.Now().Add(serviceStartTimeout); ; retry.Sleep(ctx, 100*time.Millisecond) {
 		status, response, err := w.put(ctx, "/connectors/"+name+"/config", body)
 		if err != nil || status == http.StatusOK || status == http.StatusCreated {
 			return err

@@ -73,11 +73,3 @@ func DropTrailingBlanks(items []string) []string {
 func NumberFormatError(word string) error {
 	return NewFailure("java.lang.NumberFormatException", fmt.Sprintf("For input string: %q", word))
 }
-
-// Counted returns a number with its noun, which is in the plural unless the number is 1.
-func Counted[N int | int64](n N, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}

@@ -9,6 +9,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/connect"
+	"barnabas/internal/base/instant"
 	"barnabas/internal/connect/convert/textvalue"
 )
 
@@ -104,7 +105,7 @@ type entry struct {
 func (e *entry) countRefusal(now time.Time, refusal *connect.Refusal) {
 	if e.refusal != nil {
 		e.retries++
-		e.retriesCountedUntil = earliest(now, e.retriesCountedUntil.Add(backoff(refusal, e.retries)))
+		e.retriesCountedUntil = instant.Earlier(now, e.retriesCountedUntil.Add(backoff(refusal, e.retries)))
 	}
 	e.refusal = refusal
 	for e.retries < refusal.Retries && !e.followsBad {
@@ -123,7 +124,7 @@ func (e *entry) restartRetries(now time.Time) {
 	e.retries = 0
 	e.retriesCountedUntil = now
 	if e.refusal != nil {
-		e.due = earliest(e.due, now.Add(backoff(e.refusal, 1)))
+		e.due = instant.Earlier(e.due, now.Add(backoff(e.refusal, 1)))
 	}
 }
 
@@ -132,13 +133,6 @@ func backoff(refusal *connect.Refusal, failures int) time.Duration {
 		return time.Second
 	}
 	return refusal.Backoff(failures)
-}
-
-func earliest(a, b time.Time) time.Time {
-	if b.Before(a) {
-		return b
-	}
-	return a
 }
 
 // looksLikeOutage reports whether the cause of the record's refusal is marked with connect.Retry. The task waits for

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/base/instant"
 )
 
 // retryState is what the retries of pending records carry from one Put to the next.
@@ -229,7 +230,7 @@ func (q *Queue) retry(ctx context.Context, e *entry, earlier []*entry) error {
 		// This record can be retried only right after the earlier ones. Their back-off has grown, and must not stretch
 		// its retries.
 		for _, before := range earlier {
-			before.due = earliest(before.due, e.due)
+			before.due = instant.Earlier(before.due, e.due)
 		}
 		return err
 	}

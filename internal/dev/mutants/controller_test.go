@@ -132,8 +132,8 @@ var controllerFaults = []fault{
 		name:      "paused_controller_judges",
 		invariant: controllerDir + "/failover 2",
 		file:      controllerDir + "/failover/silence.go",
-		is:        "d.judge.Overdue(later(b.unansweredSince, d.cutOffAt))",
-		becomes:   "(d.judge.Overdue(later(b.unansweredSince, d.cutOffAt)) || PLANTED && d.now.Sub(b.unansweredSince) >= progress.Timeout)",
+		is:        "d.judge.Overdue(instant.Later(b.unansweredSince, d.cutOffAt))",
+		becomes:   "(d.judge.Overdue(instant.Later(b.unansweredSince, d.cutOffAt)) || PLANTED && d.now.Sub(b.unansweredSince) >= progress.Timeout)",
 		test:      "TestPausedControllerJudgesNobody",
 	},
 	{

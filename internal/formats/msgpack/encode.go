@@ -7,6 +7,7 @@ import (
 
 	"github.com/tinylib/msgp/msgp"
 
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/formats/schemas/jsontree"
 	"barnabas/internal/formats/schemas/limits"
 )
@@ -65,5 +66,5 @@ func appendNumber(dst []byte, text string) ([]byte, error) {
 	if f, err := strconv.ParseFloat(text, 64); err == nil && strings.ContainsAny(text, ".eE") {
 		return msgp.AppendFloat64(dst, f), nil
 	}
-	return nil, fmt.Errorf("the number %s does not fit into 64 bits", limits.Shorten(text, 40))
+	return nil, fmt.Errorf("the number %s does not fit into 64 bits", phrase.Shorten(text, 40))
 }

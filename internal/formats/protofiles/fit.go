@@ -3,6 +3,8 @@ package protofiles
 import (
 	"fmt"
 
+	"barnabas/internal/formats/schemas/protobuf"
+
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
@@ -35,7 +37,7 @@ func checkFields(m protoreflect.MessageDescriptor, data []byte, levels int) (dec
 		}
 		switch {
 		case f == nil:
-		case t != wireType(f.Kind()) && (t != protowire.BytesType || !f.IsList()):
+		case t != protobuf.WireType(f.Kind()) && (t != protowire.BytesType || !f.IsList()):
 			err = fmt.Errorf("the data is probably another message: its field %d does not have the type of %s", number, f.FullName())
 		case f.Kind() == protoreflect.MessageKind:
 			nested, _ := protowire.ConsumeBytes(data[tagSize:])
@@ -44,18 +46,4 @@ func checkFields(m protoreflect.MessageDescriptor, data []byte, levels int) (dec
 		data = data[size:]
 	}
 	return declared, err
-}
-
-func wireType(k protoreflect.Kind) protowire.Type {
-	switch k {
-	case protoreflect.Fixed32Kind, protoreflect.Sfixed32Kind, protoreflect.FloatKind:
-		return protowire.Fixed32Type
-	case protoreflect.Fixed64Kind, protoreflect.Sfixed64Kind, protoreflect.DoubleKind:
-		return protowire.Fixed64Type
-	case protoreflect.StringKind, protoreflect.BytesKind, protoreflect.MessageKind:
-		return protowire.BytesType
-	case protoreflect.GroupKind:
-		return protowire.StartGroupType
-	}
-	return protowire.VarintType
 }

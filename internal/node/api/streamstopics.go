@@ -2,9 +2,9 @@ package api
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/broker/coordinator/streamsgroup/topology"
 	"barnabas/internal/protocol/kafka"
 
@@ -26,7 +26,7 @@ const (
 // again after two heartbeat intervals.
 func (b *Broker) createStreamsTopics(c *call, missing []topology.InternalTopic, heartbeatIntervalMs int32) string {
 	if denied := c.deniedCreations(missing); len(denied) > 0 {
-		return "Unauthorized to CREATE on topics " + abridge(denied, shownDenials, ",") + "."
+		return "Unauthorized to CREATE on topics " + phrase.FirstFew(denied, shownDenials, ",") + "."
 	}
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Version = 7
@@ -53,7 +53,7 @@ func (b *Broker) createStreamsTopics(c *call, missing []topology.InternalTopic, 
 	if len(failures) == 0 {
 		return ""
 	}
-	return "Creation failed: " + abridge(failures, shownFailures, ", ") + "."
+	return "Creation failed: " + phrase.FirstFew(failures, shownFailures, ", ") + "."
 }
 
 // deniedCreations returns the topics that the client may not create. The controller checks again.
@@ -82,14 +82,6 @@ func newStreamsTopic(topic topology.InternalTopic) kmsg.CreateTopicsRequestTopic
 		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: config.Key, Value: &config.Value})
 	}
 	return t
-}
-
-// abridge joins the first items and counts the rest.
-func abridge(items []string, shown int, separator string) string {
-	if len(items) <= shown {
-		return strings.Join(items, separator)
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(items[:shown], separator), len(items)-shown)
 }
 
 // failureReason is the text of a topic's error in a response of the controller.

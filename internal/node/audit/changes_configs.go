@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/kafka"
@@ -24,11 +25,11 @@ func (d details) addConfig(operation string, of kmsg.ConfigResourceType, key str
 	}
 	switch {
 	case value == nil:
-		values[shorten(key)] = nil
+		values[phrase.Shorten(key, maxText)] = nil
 	case isPublic(of, key) && !isPrivateURL(*value):
-		values[shorten(key)] = shorten(*value)
+		values[phrase.Shorten(key, maxText)] = phrase.Shorten(*value, maxText)
 	default:
-		values[shorten(key)] = hidden
+		values[phrase.Shorten(key, maxText)] = hidden
 	}
 }
 
@@ -140,9 +141,9 @@ func alterQuotas(req *kmsg.AlterClientQuotasRequest, resp *kmsg.AlterClientQuota
 		}
 		quotas := map[string]any{}
 		for _, op := range entry.Ops {
-			quotas[shorten(op.Key)] = nil
+			quotas[phrase.Shorten(op.Key, maxText)] = nil
 			if !op.Remove {
-				quotas[shorten(op.Key)] = strconv.FormatFloat(op.Value, 'f', -1, 64) // as text, since JSON has no NaN
+				quotas[phrase.Shorten(op.Key, maxText)] = strconv.FormatFloat(op.Value, 'f', -1, 64) // as text, since JSON has no NaN
 			}
 		}
 		resource := quotaResource(parts)

@@ -3,6 +3,7 @@ package audit
 import (
 	"cmp"
 
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/protocol/kafka"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -21,7 +22,7 @@ func deleteOffsets(req *kmsg.OffsetDeleteRequest, resp *kmsg.OffsetDeleteRespons
 	}
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			emit(groupPrefix+req.Group, details{"topic": shorten(t.Topic), "partition": p.Partition}, p.ErrorCode)
+			emit(groupPrefix+req.Group, details{"topic": phrase.Shorten(t.Topic, maxText), "partition": p.Partition}, p.ErrorCode)
 		}
 	}
 }
@@ -40,6 +41,6 @@ func setOffsets(req *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse, 
 				break
 			}
 		}
-		emit(groupPrefix+req.Group, details{"topic": shorten(cmp.Or(t.Topic, kafka.UUID(t.TopicID).String()))}, code)
+		emit(groupPrefix+req.Group, details{"topic": phrase.Shorten(cmp.Or(t.Topic, kafka.UUID(t.TopicID).String()), maxText)}, code)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/security/acl"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -12,7 +13,7 @@ import (
 
 func emitACL(a acl.ACL, code int16, emit emit) {
 	emit(a.Resource.String()+":"+a.Name, details{
-		"pattern": a.Pattern.String(), "principal": shorten(a.Principal), "host": shorten(a.Host),
+		"pattern": a.Pattern.String(), "principal": phrase.Shorten(a.Principal, maxText), "host": phrase.Shorten(a.Host, maxText),
 		"operation": acl.OperationName(a.Operation), "permission": a.Permission.String(),
 	}, code)
 }
@@ -72,6 +73,6 @@ func tokenResource(hmac []byte) string {
 
 func createToken(resp *kmsg.CreateDelegationTokenResponse, emit emit) {
 	emit(tokenResource(resp.HMAC), details{
-		"token_id": resp.TokenID, "owner": shorten(resp.PrincipalType + ":" + resp.PrincipalName), "expiry_timestamp": resp.ExpiryTimestamp,
+		"token_id": resp.TokenID, "owner": phrase.Shorten(resp.PrincipalType+":"+resp.PrincipalName, maxText), "expiry_timestamp": resp.ExpiryTimestamp,
 	}, resp.ErrorCode)
 }

@@ -3,6 +3,7 @@ package audit
 import (
 	"cmp"
 
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/protocol/kafka"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -103,7 +104,7 @@ func moveReplicas(req *kmsg.AlterReplicaLogDirsRequest, resp *kmsg.AlterReplicaL
 	}
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
-			emit(topicPrefix+t.Topic, details{"partition": p.Partition, "log_dir": shorten(dirs[partition(t.Topic, p.Partition)])}, p.ErrorCode)
+			emit(topicPrefix+t.Topic, details{"partition": p.Partition, "log_dir": phrase.Shorten(dirs[partition(t.Topic, p.Partition)], maxText)}, p.ErrorCode)
 		}
 	}
 }

@@ -3,8 +3,9 @@ package audit
 import (
 	"encoding/json"
 	"net/netip"
-	"strings"
 	"time"
+
+	"barnabas/internal/base/phrase"
 )
 
 // The values of a line's field "event".
@@ -51,19 +52,12 @@ type event struct {
 
 // encode returns the event as a JSON object, with the client's texts shortened.
 func (e event) encode() ([]byte, error) {
-	e.Principal = shorten(e.Principal)
+	e.Principal = phrase.Shorten(e.Principal, maxText)
 	e.Address = e.Address.Unmap()
-	e.ClientID = shorten(e.ClientID)
-	e.Resource = shorten(e.Resource)
-	e.Error = shorten(e.Error)
+	e.ClientID = phrase.Shorten(e.ClientID, maxText)
+	e.Resource = phrase.Shorten(e.Resource, maxText)
+	e.Error = phrase.Shorten(e.Error, maxText)
 	return json.Marshal(e)
-}
-
-func shorten(text string) string {
-	if len(text) <= maxText {
-		return text
-	}
-	return strings.ToValidUTF8(text[:maxText], "") + "..."
 }
 
 // appendLine appends an encoded event as a line, with the time and the node in front of its fields.

@@ -11,6 +11,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/security"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -93,8 +94,8 @@ func (l *Denials) admit(d *security.Denial) bool {
 // write logs a denial. deny is the ACL that caused it, or nil if no ACL allows the request.
 func (l *Denials) write(d *security.Denial, deny *entry) {
 	attrs := []any{
-		"principal", shorten(d.Client.Principal), "host", hostText(d.Client.Address), "operation", OperationName(d.Operation),
-		"resource", d.Resource.String() + ":" + shorten(d.Name), "request", d.Request,
+		"principal", phrase.Shorten(d.Client.Principal, maxLoggedName), "host", hostText(d.Client.Address), "operation", OperationName(d.Operation),
+		"resource", d.Resource.String() + ":" + phrase.Shorten(d.Name, maxLoggedName), "request", d.Request,
 	}
 	if deny != nil {
 		attrs = append(attrs, "denied_by", deny.String())
@@ -105,13 +106,6 @@ func (l *Denials) write(d *security.Denial, deny *entry) {
 		attrs = append(attrs, "denials_not_logged", n)
 	}
 	l.o.Log.Info("authorization denied", attrs...)
-}
-
-func shorten(name string) string {
-	if len(name) > maxLoggedName {
-		return strings.ToValidUTF8(name[:maxLoggedName], "") + "..."
-	}
-	return name
 }
 
 // allowCommand returns the command that allows exactly what was denied, or "" if there is none.

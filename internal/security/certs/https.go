@@ -74,7 +74,7 @@ func (h *HTTPS) load() (*httpsVersion, error) {
 		trustErr = fmt.Errorf("ssl.truststore.location: %w", trustErr)
 	}
 	v.trusted = trusted
-	v.server.ClientCAs = poolOf(trusted)
+	v.server.ClientCAs = Pool(trusted)
 	return v, errors.Join(keyErr, trustErr)
 }
 
@@ -199,18 +199,19 @@ func (h *HTTPS) trustsBoth(old, next []*x509.Certificate) bool {
 	if h.Trusts != nil && h.Trusts(old) && h.Trusts(next) {
 		return true
 	}
-	if trusted, err := h.readTrusted(); err == nil && verifies(poolOf(trusted), old) && verifies(poolOf(trusted), next) {
+	if trusted, err := h.readTrusted(); err == nil && verifies(Pool(trusted), old) && verifies(Pool(trusted), next) {
 		return true
 	}
 	return verifies(nil, old) && verifies(nil, next)
 }
 
 func verifies(roots *x509.CertPool, chain []*x509.Certificate) bool {
-	_, err := chain[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: poolOf(chain[1:])})
+	_, err := chain[0].Verify(x509.VerifyOptions{Roots: roots, Intermediates: Pool(chain[1:])})
 	return err == nil
 }
 
-func poolOf(certificates []*x509.Certificate) *x509.CertPool {
+// Pool returns a pool of the certificates.
+func Pool(certificates []*x509.Certificate) *x509.CertPool {
 	pool := x509.NewCertPool()
 	for _, c := range certificates {
 		pool.AddCert(c)

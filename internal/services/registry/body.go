@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"barnabas/internal/formats/schemas/limits"
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/httpd"
 )
 
@@ -23,7 +23,7 @@ type ignoredFields struct {
 }
 
 func (f *ignoredFields) report(log *slog.Logger, name string) {
-	name = limits.Shorten(name, 200)
+	name = phrase.Shorten(name, 200)
 	f.mu.Lock()
 	first := !f.names[name] && len(f.names) < maxIgnoredFields
 	if first {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 
-	"barnabas/internal/formats/schemas/limits"
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/services/registry/catalog"
 )
 
@@ -36,7 +36,7 @@ func reportProblems(ctx context.Context, s *catalog.Snapshot, log *slog.Logger) 
 			continue
 		}
 		affected++
-		name := limits.Shorten(scope, maxReasonBytes)
+		name := phrase.Shorten(scope, maxReasonBytes)
 		if affected <= maxExplained {
 			explain(log, name, problems)
 		} else if affected <= maxNamed {
@@ -52,7 +52,7 @@ func reportProblems(ctx context.Context, s *catalog.Snapshot, log *slog.Logger) 
 
 func explain(log *slog.Logger, subject string, problems []string) {
 	for _, problem := range problems[:min(len(problems), maxReasons)] {
-		problem = limits.Shorten(problem, maxReasonBytes)
+		problem = phrase.Shorten(problem, maxReasonBytes)
 		if subject == "" {
 			log.Warn("the stored state is not fully supported", "problem", problem)
 		} else {

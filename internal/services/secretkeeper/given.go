@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/security/certs"
 	"barnabas/internal/security/credentials/keystore"
 )
 
@@ -87,7 +88,7 @@ func parseSource(data entries, hosts []string, now time.Time) (source, error) {
 
 // findAuthority returns the system's authority that accepts a chain, or else the chain's last issuer, or nil.
 func findAuthority(chain []*x509.Certificate, now time.Time) []byte {
-	if paths, err := chain[0].Verify(x509.VerifyOptions{Intermediates: poolOf(chain[1:]), CurrentTime: now}); err == nil {
+	if paths, err := chain[0].Verify(x509.VerifyOptions{Intermediates: certs.Pool(chain[1:]), CurrentTime: now}); err == nil {
 		chain = paths[0]
 	}
 	if len(chain) == 1 {
@@ -110,16 +111,8 @@ func verify(chain []*x509.Certificate, trust []byte, now time.Time) error {
 	if err != nil {
 		return fmt.Errorf("ca.crt: %w", err)
 	}
-	_, err = chain[0].Verify(x509.VerifyOptions{Roots: poolOf(roots), Intermediates: poolOf(chain[1:]), CurrentTime: now})
+	_, err = chain[0].Verify(x509.VerifyOptions{Roots: certs.Pool(roots), Intermediates: certs.Pool(chain[1:]), CurrentTime: now})
 	return err
-}
-
-func poolOf(certificates []*x509.Certificate) *x509.CertPool {
-	pool := x509.NewCertPool()
-	for _, c := range certificates {
-		pool.AddCert(c)
-	}
-	return pool
 }
 
 // authorityChange is the state that decides which source is in use.

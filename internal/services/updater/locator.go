@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"time"
 
+	"barnabas/internal/base/retry"
 	"barnabas/internal/base/vfs"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/kubeapi"
@@ -143,10 +144,7 @@ func (l *locator) await(ctx context.Context, previous storedLocation) (location,
 			logged = err.Error()
 			l.log.Warn("the broker waits for its location", "error", err)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(l.retryInterval):
-		}
+		retry.Sleep(ctx, l.retryInterval)
 	}
 }
 

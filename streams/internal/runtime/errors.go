@@ -76,12 +76,10 @@ func (r *retrier) again(ctx context.Context, err error) error {
 		return fmt.Errorf("no success within task.timeout.ms: %s", err.Error()) // no longer transient
 	}
 	r.log.Warn("trying again", "error", err)
-	select {
-	case <-time.After(r.backoff.Next(minBackoff, maxBackoff)):
-		return nil
-	case <-ctx.Done():
+	if !r.backoff.Sleep(ctx, minBackoff, maxBackoff) {
 		return err
 	}
+	return nil
 }
 
 // failing reports whether a series has begun.

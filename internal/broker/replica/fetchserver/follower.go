@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"time"
 
+	"barnabas/internal/base/instant"
 	"barnabas/internal/broker/replica/isr"
 	"barnabas/internal/broker/replica/purgatory"
 	"barnabas/internal/protocol/kafka"
@@ -177,30 +178,23 @@ func (srv *Server) reportFollower(f *Fetch, e *readEntry, r Role, woken *purgato
 func (srv *Server) followerDeadline(f *Fetch) (deadline, recheck time.Time) {
 	deadline = f.deadline
 	if srv.hurry.hurried(f.replica, f.now) {
-		deadline = earlier(deadline, f.received.Add(hurriedWait))
+		deadline = instant.Earlier(deadline, f.received.Add(hurriedWait))
 	}
 	if f.read.highNews {
 		linger := highWatermarkLinger
 		if srv.rackAware {
 			linger = 0 // consumers wait for it on the follower
 		}
-		deadline = earlier(deadline, f.received.Add(linger))
+		deadline = instant.Earlier(deadline, f.received.Add(linger))
 	}
 	recheck = deadline
 	if f.read.uncommitted {
 		// A high watermark that moves wakes nobody here. The interval doubles while it
 		// stands still.
-		recheck = earlier(recheck, f.received.Add(max(highWatermarkLinger, 2*f.now.Sub(f.received))))
+		recheck = instant.Earlier(recheck, f.received.Add(max(highWatermarkLinger, 2*f.now.Sub(f.received))))
 	}
 	if f.read.delay > 0 {
-		recheck = earlier(recheck, f.now.Add(f.read.delay))
+		recheck = instant.Earlier(recheck, f.now.Add(f.read.delay))
 	}
 	return deadline, recheck
-}
-
-func earlier(a, b time.Time) time.Time {
-	if b.Before(a) {
-		return b
-	}
-	return a
 }

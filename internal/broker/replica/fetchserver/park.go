@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"barnabas/internal/base/instant"
 	"barnabas/internal/base/wheel"
 	"barnabas/internal/broker/replica/purgatory"
 	"barnabas/internal/protocol/kafka"
@@ -108,7 +109,7 @@ func (srv *Server) park(f *Fetch, until time.Time) bool {
 		p = srv.newParking(f)
 		// Await may have missed this parking.
 		if f.fromFollower() && srv.hurry.hurried(f.replica, f.now) {
-			until = earlier(until, f.received.Add(hurriedWait))
+			until = instant.Earlier(until, f.received.Add(hurriedWait))
 		}
 	} else if p.expired.Swap(false) {
 		p.due = time.Time{}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/internal/base/instant"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/remotelog"
 	"barnabas/internal/storage/commitlog"
@@ -131,7 +132,7 @@ func (srv *Server) remoteDeadline(f *Fetch) (deadline, recheck time.Time) {
 		deadline = srv.longestRemoteWait(f)
 	}
 	if f.read.delay > 0 {
-		return deadline, earlier(deadline, f.now.Add(f.read.delay))
+		return deadline, instant.Earlier(deadline, f.now.Add(f.read.delay))
 	}
 	return deadline, deadline
 }

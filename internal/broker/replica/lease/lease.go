@@ -15,6 +15,7 @@ package lease
 import (
 	"time"
 
+	"barnabas/internal/base/instant"
 	"barnabas/internal/base/progress"
 	"barnabas/internal/base/sorting"
 )
@@ -129,7 +130,7 @@ func (l *Lease) Receive(h Heartbeat, granted bool, now time.Time) {
 		return
 	}
 	l.resumeAt = time.Time{}
-	l.confirmedUntil = earlier(h.sent.Add(grace), now.Add(confirmation))
+	l.confirmedUntil = instant.Earlier(h.sent.Add(grace), now.Add(confirmation))
 	if onTime {
 		l.validUntil = h.sent.Add(l.HeartbeatInterval + grace)
 	}
@@ -144,7 +145,7 @@ func (l *Lease) ConfirmOutage(asked []time.Time, now time.Time) {
 	}
 	sorting.SortFunc(asked, time.Time.Compare)
 	halfAskedSince := asked[len(asked)/2]
-	until := earlier(halfAskedSince.Add(grace), now.Add(confirmation))
+	until := instant.Earlier(halfAskedSince.Add(grace), now.Add(confirmation))
 	if until.After(l.confirmedUntil) {
 		l.confirmedUntil = until
 	}
@@ -157,7 +158,7 @@ func (l *Lease) Valid(behindSince, now time.Time) bool {
 }
 
 func (l *Lease) end(behindSince time.Time) time.Time {
-	end := earlier(l.validUntil, behindSince.Add(grace))
+	end := instant.Earlier(l.validUntil, behindSince.Add(grace))
 	if end.Before(l.confirmedUntil) {
 		return l.confirmedUntil
 	}
@@ -178,10 +179,3 @@ func (l *Lease) NeedsRenewal(behindSince, now time.Time) bool {
 
 // Renew notes that a renewal was asked for.
 func (l *Lease) Renew(now time.Time) { l.renewAt = now.Add(Period) }
-
-func earlier(a, b time.Time) time.Time {
-	if b.Before(a) {
-		return b
-	}
-	return a
-}

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/tool"
@@ -131,7 +132,7 @@ func remove(c *short.Call) error {
 		filters = append(filters, a.Filter())
 		details = append(details, strings.TrimPrefix(a.String(), "ACL "))
 	}
-	if err := c.Confirm("delete "+tool.Counted(len(acls), "ACL"), details...); err != nil {
+	if err := c.Confirm("delete "+phrase.Counted(len(acls), "ACL"), details...); err != nil {
 		return err
 	}
 	deleted, err := admin.DeleteACLs(c.Context, filters...)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"barnabas/client"
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/tool"
@@ -101,7 +102,7 @@ func (k cluster) removeGroups(c *short.Call, groups []storedGroup) error {
 		ids = append(ids, g.GroupID)
 		details = append(details, g.summary())
 	}
-	if err := c.Confirm("delete "+tool.Counted(len(ids), "group"), details...); err != nil {
+	if err := c.Confirm("delete "+phrase.Counted(len(ids), "group"), details...); err != nil {
 		return err
 	}
 	err := k.admin.DeleteConsumerGroups(c.Context, ids...)
@@ -116,7 +117,7 @@ func removeOffsets(c *short.Call, groups []storedGroup, topics []string) error {
 	for _, g := range groups {
 		for _, topic := range topics {
 			if n := len(g.partitions[topic]); n > 0 {
-				details = append(details, fmt.Sprintf("%s: %s (%s)", g.GroupID, topic, tool.Counted(n, "partition")))
+				details = append(details, fmt.Sprintf("%s: %s (%s)", g.GroupID, topic, phrase.Counted(n, "partition")))
 			} else if !c.Has("if-exists") {
 				return short.NotFoundf("The group %q has no offsets of the topic %q.", g.GroupID, topic)
 			}

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/adminops"
@@ -61,5 +62,5 @@ func checkEmpty(g groupadmin.Group) error {
 	if len(g.Members) == 0 {
 		return nil
 	}
-	return adminops.Refuse(kerr.NonEmptyGroup, "The group %q has %s.", g.GroupID, tool.Counted(len(g.Members), "member"))
+	return adminops.Refuse(kerr.NonEmptyGroup, "The group %q has %s.", g.GroupID, phrase.Counted(len(g.Members), "member"))
 }

@@ -3,6 +3,7 @@ package produce
 import (
 	"slices"
 
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/clientkit/partitioner"
 )
 
@@ -81,7 +82,7 @@ func (l *linePartitions) finish() {
 		l.warn("The keys of the lines are where the %[1]s partitioner puts them, and keep their partitions. To write more records of these keys, add --partitioner %[1]s.", source)
 	default:
 		l.warn("The partitions in the lines do not match their keys in this topic of %s. A record keeps its partition if that exists; %s.",
-			count(int64(l.partitions), "partition"), l.advice(source))
+			phrase.Counted(int64(l.partitions), "partition"), l.advice(source))
 	}
 }
 

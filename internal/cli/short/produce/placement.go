@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"barnabas/client"
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/clientkit/partitioner"
 )
 
@@ -76,11 +77,11 @@ func (c *keyCheck) check(key []byte) {
 	const effect = "A record may miss the earlier ones of its key, and a tombstone then deletes nothing."
 	if len(c.others) == 0 || !c.isCommon() {
 		c.warn("The %s partitioner would put %d of the topic's %s in another partition; a producer may choose its own, or partitions were added. %s -p N chooses the partition.",
-			c.own, len(c.misplaced), count(int64(len(c.recent)), "recent key"), effect)
+			c.own, len(c.misplaced), phrase.Counted(int64(len(c.recent)), "recent key"), effect)
 		return
 	}
 	c.warn("The topic has keys where the %s partitioner puts them (%d of %s), but these records are placed by %s. %s Add --partitioner %s.",
-		joinNames(c.others), len(c.recent)-len(c.recent.misplaced(c.others[0], c.partitions)), count(int64(len(c.recent)), "recent key"), c.own, effect, joinNames(c.others))
+		joinNames(c.others), len(c.recent)-len(c.recent.misplaced(c.others[0], c.partitions)), phrase.Counted(int64(len(c.recent)), "recent key"), c.own, effect, joinNames(c.others))
 }
 
 // mayMiss reports whether earlier records of a key may be in another partition than it gets.

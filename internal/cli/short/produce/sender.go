@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/base/textfile"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/recordline"
@@ -151,7 +152,7 @@ func (s *sender) finish(unread error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.Context), interruptGrace)
 	defer cancel()
 	_ = s.producer.CloseContext(ctx) // likewise
-	summary := fmt.Sprintf("Stored %s in %s", count(s.stored.Load(), "record"), s.parser.reader.Topic)
+	summary := fmt.Sprintf("Stored %s in %s", phrase.Counted(s.stored.Load(), "record"), s.parser.reader.Topic)
 	if s.stored.Load() > 0 {
 		summary += ", " + s.parser.reader.Encoding()
 	}
@@ -164,12 +165,5 @@ func (s *sender) finish(unread error) error {
 	if refusal := s.refusal.Load(); refusal != nil {
 		s.PrintHint(*refusal)
 	}
-	return errors.Join(unread, fmt.Errorf("%s failed", count(failed, "line")))
-}
-
-func count(n int64, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
+	return errors.Join(unread, fmt.Errorf("%s failed", phrase.Counted(failed, "line")))
 }

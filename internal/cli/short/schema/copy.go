@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/cli/profile"
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/tool"
@@ -90,7 +91,7 @@ func runCopy(c *short.Call, copier *schemacopy.Copier) error {
 		return err
 	}
 	if len(plan.Conflicts) > 0 {
-		c.Printf("Nothing was changed, because of %s.\n", tool.Counted(len(plan.Conflicts), "conflict"))
+		c.Printf("Nothing was changed, because of %s.\n", phrase.Counted(len(plan.Conflicts), "conflict"))
 		return errors.Join(plan.Conflicts...)
 	}
 	var rows [][]string
@@ -102,14 +103,14 @@ func runCopy(c *short.Call, copier *schemacopy.Copier) error {
 			return err
 		}
 	}
-	c.Printf("%s from %s to %s.\n", tool.Counted(len(plan.Steps), "change"), copier.Source.Address(), copier.Target.Address())
+	c.Printf("%s from %s to %s.\n", phrase.Counted(len(plan.Steps), "change"), copier.Source.Address(), copier.Target.Address())
 	result := "Nothing was changed. Add --execute to run the plan and verify the ids."
 	if c.Has("execute") {
 		plan, err = copier.Execute(c.Context, plan)
 		if err != nil {
 			return err
 		}
-		result = "Verified: the target has the source's " + tool.Counted(plan.Versions, "version") + ", with the same ids and schemas."
+		result = "Verified: the target has the source's " + phrase.Counted(plan.Versions, "version") + ", with the same ids and schemas."
 	}
 	for _, warning := range plan.Warnings {
 		c.Warnf("%s", tool.Printable(warning))

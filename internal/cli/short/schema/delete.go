@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/cli/short"
-	"barnabas/internal/cli/tool"
 	"barnabas/internal/formats/registryclient"
 )
 
@@ -85,7 +85,7 @@ func deletionOf(c *short.Call) (d registryclient.Deletion, err error) {
 func confirmDeletion(c *short.Call, d registryclient.Deletion, versions []int32) error {
 	action := fmt.Sprintf("delete version %d of the subject %s", d.Version, d.Subject)
 	if d.Version == registryclient.AllVersions {
-		action = fmt.Sprintf("delete the subject %s with %s", d.Subject, tool.Counted(len(versions), "version"))
+		action = fmt.Sprintf("delete the subject %s with %s", d.Subject, phrase.Counted(len(versions), "version"))
 	}
 	if d.Permanent {
 		return c.ConfirmInRegistry("permanently "+action, "Records with such a schema can then be decoded only if another subject has it too.")

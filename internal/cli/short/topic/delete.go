@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/adminops"
@@ -49,7 +50,7 @@ func remove(c *short.Call) error {
 		return err
 	}
 	if len(topics) > 0 {
-		if err := c.Confirm("delete "+tool.Counted(len(topics), "topic"), readContents(c.Context, admin, topics)...); err != nil {
+		if err := c.Confirm("delete "+phrase.Counted(len(topics), "topic"), readContents(c.Context, admin, topics)...); err != nil {
 			return err
 		}
 	}
@@ -71,7 +72,7 @@ func readContents(ctx context.Context, admin *tool.Admin, topics []kmsg.Metadata
 // contents says how much each topic holds. Its offsets include transaction markers and compacted records.
 func (b logBounds) contents(topics []kmsg.MetadataResponseTopic, gaps adminops.Gaps) (lines []string) {
 	for _, t := range topics {
-		lines = append(lines, fmt.Sprintf("%s (%s, %s)", *t.Topic, tool.Counted(len(t.Partitions), "partition"), recordCount(b.partitionsOf(t), gaps[*t.Topic])))
+		lines = append(lines, fmt.Sprintf("%s (%s, %s)", *t.Topic, phrase.Counted(len(t.Partitions), "partition"), recordCount(b.partitionsOf(t), gaps[*t.Topic])))
 	}
 	return lines
 }
@@ -87,5 +88,5 @@ func recordCount(partitions []partition, gaps offsetgap.Topic) string {
 	if sum == 0 {
 		return "no records"
 	}
-	return "up to " + tool.Counted(sum, "record")
+	return "up to " + phrase.Counted(sum, "record")
 }

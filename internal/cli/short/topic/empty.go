@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/adminops"
@@ -55,7 +56,7 @@ func empty(c *short.Call) error {
 		}
 	}
 	contents := bounds.contents(topics, adminops.ReadGaps(c.Context, admin.Conn, topics...))
-	if err := c.Confirm("delete all records of "+tool.Counted(len(topics), "topic"), contents...); err != nil {
+	if err := c.Confirm("delete all records of "+phrase.Counted(len(topics), "topic"), contents...); err != nil {
 		return err
 	}
 	starts, err := admin.DeleteRecords(c.Context, bounds.ends)

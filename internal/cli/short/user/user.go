@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"barnabas/client"
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/tool"
@@ -120,7 +121,7 @@ func remove(c *short.Call) error {
 		details = append(details, u.Name+" ("+mechanismsOf(u.Credentials)+")")
 	}
 	if len(users) > 0 {
-		if err := c.Confirm("delete "+tool.Counted(len(users), "user"), details...); err != nil {
+		if err := c.Confirm("delete "+phrase.Counted(len(users), "user"), details...); err != nil {
 			return err
 		}
 	}

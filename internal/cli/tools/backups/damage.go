@@ -7,6 +7,7 @@ import (
 	"barnabas/internal/backup/journal"
 	"barnabas/internal/backup/restore"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/cli/tool"
 )
 
@@ -72,7 +73,7 @@ func printDamagedPacks(s *session, packs []damagedPack) {
 			s.Printf("  the %s: %s\n", tool.Printable(r.text), r.fate())
 		}
 		if more := len(pack.Held) - maxPrintedRanges; more > 0 {
-			s.Printf("  %s, which -o json lists\n", tool.Counted(more, "more range"))
+			s.Printf("  %s, which -o json lists\n", phrase.Counted(more, "more range"))
 		}
 	}
 	if slices.ContainsFunc(packs, damagedPack.hasLoss) {

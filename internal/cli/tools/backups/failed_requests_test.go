@@ -11,6 +11,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/backup/inspect"
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tooltest/requestfault"
@@ -179,7 +180,7 @@ func (s *site) describeWhole() (string, error) {
 		text += fmt.Sprintf("; workers at %d with %v", start.StartOffset, configs["workers"].Own)
 	}
 	acls, aclsErr := s.Admin.DescribeACLs(ctx, client.ACLFilter{})
-	text += "; " + tool.Counted(len(acls), "ACL")
+	text += "; " + phrase.Counted(len(acls), "ACL")
 	quotas, quotasErr := s.Admin.DescribeClientQuotas(ctx, client.QuotaFilter{})
 	for _, quota := range quotas {
 		text += fmt.Sprint("; ", quota.Values)

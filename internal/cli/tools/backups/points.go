@@ -12,6 +12,7 @@ import (
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/journal"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
@@ -212,7 +213,7 @@ func (l *listing) readJournal(s *session, since, until time.Time) error {
 }
 
 func (l *listing) print(s *session) {
-	s.Printf("%s has %s of cluster %s", l.Store, tool.Counted(l.Count, "restore point"), tool.Printable(l.ClusterID))
+	s.Printf("%s has %s of cluster %s", l.Store, phrase.Counted(l.Count, "restore point"), tool.Printable(l.ClusterID))
 	if l.Points != nil {
 		s.Printf(" in that time")
 	}

@@ -10,6 +10,7 @@ import (
 	"barnabas/internal/backup/progress"
 	"barnabas/internal/backup/restore"
 	"barnabas/internal/backup/standby"
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 )
@@ -110,7 +111,7 @@ func runPromote(s *session, set *options.Set, o standby.PromotionOptions) (exit 
 	}
 	switch {
 	case len(report.Problems) > 0:
-		err = fmt.Errorf("the plan has %s, so nothing was changed", tool.Counted(len(report.Problems), "problem"))
+		err = fmt.Errorf("the plan has %s, so nothing was changed", phrase.Counted(len(report.Problems), "problem"))
 	case report.Finished:
 	case set.Has("execute"):
 		report, err = executePromotion(s, o, report)
@@ -125,7 +126,7 @@ func runPromote(s *session, set *options.Set, o standby.PromotionOptions) (exit 
 		return 0, err
 	}
 	if !s.asJSON {
-		s.Printf("The result is not complete: see the %s about losses above. The exit code is %d.\n", tool.Counted(len(report.Losses), "warning"), exitWarning)
+		s.Printf("The result is not complete: see the %s about losses above. The exit code is %d.\n", phrase.Counted(len(report.Losses), "warning"), exitWarning)
 	}
 	return exitWarning, nil
 }
@@ -160,7 +161,7 @@ func describePromoted(t *restore.Topic) string {
 	case t.Phase == progress.Done:
 		return "promoted already"
 	case t.Records > 0:
-		text = "up to " + tool.Counted(t.Records, "record")
+		text = "up to " + phrase.Counted(t.Records, "record")
 	}
 	if t.Margin > 0 {
 		text += fmt.Sprintf(", offset margin %d", t.Margin)
@@ -191,7 +192,7 @@ func executePromotion(s *session, o standby.PromotionOptions, plan *standby.Repo
 	}
 	if err == nil && len(result.Restores) > 0 {
 		last := result.Restores[len(result.Restores)-1]
-		s.Printf("Promoted %s from restore point %d of %s in %v.\n", tool.Counted(topics, "topic"), last.Generation, formatTime(last.Ended), time.Since(began).Round(10*time.Millisecond))
+		s.Printf("Promoted %s from restore point %d of %s in %v.\n", phrase.Counted(topics, "topic"), last.Generation, formatTime(last.Ended), time.Since(began).Round(10*time.Millisecond))
 	}
 	printRemarks(s, without(result.Notes, plan.Notes), without(result.Warnings, plan.Warnings), result.Losses, result.Problems)
 	return result, err

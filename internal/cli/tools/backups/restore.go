@@ -10,6 +10,7 @@ import (
 	"barnabas/internal/backup/progress"
 	"barnabas/internal/backup/restore"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/protocol/kafka"
@@ -81,7 +82,7 @@ func runRestore(s *session, set *options.Set, o restore.Options) (exit int, err 
 	switch {
 	case err != nil:
 	case len(plan.Problems) > 0:
-		err = fmt.Errorf("the plan has %s, so nothing was changed", tool.Counted(len(plan.Problems), "problem"))
+		err = fmt.Errorf("the plan has %s, so nothing was changed", phrase.Counted(len(plan.Problems), "problem"))
 	case reportsLater:
 		err = executeAndReport(s, plan)
 	case set.Has("execute"):
@@ -93,7 +94,7 @@ func runRestore(s *session, set *options.Set, o restore.Options) (exit int, err 
 		return 0, err
 	}
 	if !s.asJSON {
-		s.Printf("The result is not complete: see the %s about losses above. The exit code is %d.\n", tool.Counted(len(plan.Losses), "warning"), exitWarning)
+		s.Printf("The result is not complete: see the %s about losses above. The exit code is %d.\n", phrase.Counted(len(plan.Losses), "warning"), exitWarning)
 	}
 	return exitWarning, nil
 }
@@ -190,8 +191,8 @@ func printContents(s *session, p *restore.Plan, records func(*restore.Topic) str
 		rows = append(rows, []string{name, strconv.Itoa(t.Partitions), replicas, records(t)})
 	}
 	tool.PrintTable(s.IO, rows)
-	s.Printf("%s: %s, %s, %s, the offsets of %s.\n", settingsLabel, tool.Counted(p.ACLs, "ACL"), tool.Counted(p.Quotas, "quota"),
-		tool.Counted(p.GroupConfigs, "group setting"), tool.Counted(p.Groups, "group"))
+	s.Printf("%s: %s, %s, %s, the offsets of %s.\n", settingsLabel, phrase.Counted(p.ACLs, "ACL"), phrase.Counted(p.Quotas, "quota"),
+		phrase.Counted(p.GroupConfigs, "group setting"), phrase.Counted(p.Groups, "group"))
 	if len(p.Users) > 0 {
 		s.Printf("Create these SCRAM users again, because a backup cannot hold credentials: %s\n", tool.Printable(strings.Join(p.Users, ", ")))
 	}
@@ -213,9 +214,9 @@ func describeRecords(p *restore.Plan, t *restore.Topic) string {
 	case t.Phase == progress.Creating:
 		return "continues an earlier run"
 	case t.Kind == state.Tiered:
-		text = tool.Counted(t.Segments, "segment") + ", " + formatBytes(t.Bytes)
+		text = phrase.Counted(t.Segments, "segment") + ", " + formatBytes(t.Bytes)
 	case t.Records > 0:
-		text = "up to " + tool.Counted(t.Records, "record") + ", " + formatBytes(t.Bytes)
+		text = "up to " + phrase.Counted(t.Records, "record") + ", " + formatBytes(t.Bytes)
 	}
 	if t.Records > 0 && p.NewOffsets {
 		text += ", at new offsets"
@@ -245,10 +246,10 @@ func execute(s *session, plan *restore.Plan) error {
 		}
 	}
 	if !s.asJSON {
-		s.Printf("Restored %s in %v.\n", tool.Counted(len(plan.Topics)-earlier, "topic"), time.Since(began).Round(10*time.Millisecond))
+		s.Printf("Restored %s in %v.\n", phrase.Counted(len(plan.Topics)-earlier, "topic"), time.Since(began).Round(10*time.Millisecond))
 	}
 	if earlier > 0 && !s.asJSON {
-		s.Printf("Left as an earlier run restored them: %s. To restore one again, delete it first, or use --topic with --as.\n", tool.Counted(earlier, "topic"))
+		s.Printf("Left as an earlier run restored them: %s. To restore one again, delete it first, or use --topic with --as.\n", phrase.Counted(earlier, "topic"))
 	}
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/backup/restore"
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
@@ -64,7 +65,7 @@ func runGroupRestore(s *session, set *options.Set, o restore.Options, groups []s
 		printGroupPlan(s, plan)
 	}
 	if err == nil && len(plan.Problems) > 0 {
-		err = fmt.Errorf("the plan has %s, so nothing was changed", tool.Counted(len(plan.Problems), "problem"))
+		err = fmt.Errorf("the plan has %s, so nothing was changed", phrase.Counted(len(plan.Problems), "problem"))
 	}
 	if err == nil && set.Has("execute") {
 		err = plan.Execute(s.Context)
@@ -129,11 +130,11 @@ func printGroupResult(s *session, set *options.Set, plan *restore.GroupPlan) {
 	case changed == 0:
 		s.Printf("Nothing was changed, because the target already has what the plan lists.\n")
 	case set.Has("execute"):
-		s.Printf("Restored %s.\n", tool.Counted(changed, "group"))
+		s.Printf("Restored %s.\n", phrase.Counted(changed, "group"))
 	default:
 		s.Printf("Nothing was changed. Add --execute to run this plan.\n")
 	}
 	if len(plan.Losses) > 0 {
-		s.Printf("The result is not complete: see the %s about losses above. The exit code is %d.\n", tool.Counted(len(plan.Losses), "warning"), exitWarning)
+		s.Printf("The result is not complete: see the %s about losses above. The exit code is %d.\n", phrase.Counted(len(plan.Losses), "warning"), exitWarning)
 	}
 }

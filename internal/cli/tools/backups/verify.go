@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"barnabas/internal/backup/verify"
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 )
@@ -58,12 +59,12 @@ func prepareVerify(set *options.Set) (func(*session) (int, error), error) {
 }
 
 func printFindings(s *session, r *verify.Report) {
-	s.Printf("Checked %s (%s) and %s in %s.\n", tool.Counted(r.Segments, "segment"), formatBytes(r.Bytes), tool.Counted(r.Objects, "object"), s.store.location)
+	s.Printf("Checked %s (%s) and %s in %s.\n", phrase.Counted(r.Segments, "segment"), formatBytes(r.Bytes), phrase.Counted(r.Objects, "object"), s.store.location)
 	if r.Running > 0 {
 		s.Printf("Uploads and deletions that are running: %d.\n", r.Running)
 	}
 	if r.OtherObjects > 0 {
-		s.Printf("Skipped %s whose names are not those of segments.\n", tool.Counted(r.OtherObjects, "object"))
+		s.Printf("Skipped %s whose names are not those of segments.\n", phrase.Counted(r.OtherObjects, "object"))
 	}
 	counts := map[verify.Kind]int{}
 	critical := 0

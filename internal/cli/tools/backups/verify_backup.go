@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/journal"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
 )
@@ -123,7 +124,7 @@ func (v *verification) checkJournal(s *session) error {
 		return err
 	}
 	report, err := r.Verify(s.Context, journal.VerifyOptions{ReadData: v.ReadData, Progress: func(done journal.Report) {
-		s.Progressf("checked %s of %s, and %s", formatBytes(done.Bytes), formatBytes(done.TotalBytes), tool.Counted(done.Points, "restore point"))
+		s.Progressf("checked %s of %s, and %s", formatBytes(done.Bytes), formatBytes(done.TotalBytes), phrase.Counted(done.Points, "restore point"))
 	}})
 	v.Points = report.Points
 	v.Packs = report.Packs
@@ -151,13 +152,13 @@ func (v *verification) describeIfNewest(p state.Point) {
 
 func (v *verification) print(s *session) {
 	if v.Points > 0 {
-		s.Printf("Checked %s and %s (%s) in %s.\n", tool.Counted(v.Points, "restore point"), tool.Counted(v.Packs, "pack"), formatBytes(v.Bytes), v.Store)
+		s.Printf("Checked %s and %s (%s) in %s.\n", phrase.Counted(v.Points, "restore point"), phrase.Counted(v.Packs, "pack"), formatBytes(v.Bytes), v.Store)
 	}
 	if v.Generations > 0 {
-		s.Printf("Checked %s of release 0.3 in %s.\n", tool.Counted(v.Generations, "generation"), v.Store)
+		s.Printf("Checked %s of release 0.3 in %s.\n", phrase.Counted(v.Generations, "generation"), v.Store)
 	}
 	if v.TieredTopics > 0 {
-		s.Printf("Not checked: the remote segments of %s. barnabas cluster verify-remote checks those.\n", tool.Counted(v.TieredTopics, "tiered topic"))
+		s.Printf("Not checked: the remote segments of %s. barnabas cluster verify-remote checks those.\n", phrase.Counted(v.TieredTopics, "tiered topic"))
 	}
 	v.printAge(s)
 	printLostRanges(s, v.Lost)
@@ -168,7 +169,7 @@ func (v *verification) print(s *session) {
 	case len(v.Problems) >= journal.MaxProblems:
 		s.Printf("The backup is damaged. The check has stopped after %d problems.\n", len(v.Problems))
 	case len(v.Problems) > 0:
-		s.Printf("The backup is damaged: %s.\n", tool.Counted(len(v.Problems), "problem"))
+		s.Printf("The backup is damaged: %s.\n", phrase.Counted(len(v.Problems), "problem"))
 	case v.TooOld:
 		s.Printf("The backup is too old: it has no complete restore point of the last %v. Check that it runs.\n", v.maxAge.Round(time.Second))
 	case len(v.DamagedPacks) > 0:

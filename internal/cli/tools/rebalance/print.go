@@ -7,6 +7,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/balance"
 	"barnabas/internal/clientkit/balance/plan"
@@ -104,7 +105,7 @@ func (c *command) printMoves(p *plan.Plan) {
 	}
 	c.printTable(rows)
 	if p.Copies > 0 {
-		c.o.Printf("The plan copies %s (%s). At %s/s per broker that takes about %s or more.\n", tool.Counted(p.Copies, "replica"),
+		c.o.Printf("The plan copies %s (%s). At %s/s per broker that takes about %s or more.\n", phrase.Counted(p.Copies, "replica"),
 			balance.FormatBytes(p.Bytes), balance.FormatBytes(c.runner.Rate), time.Duration(min(busiest/c.runner.Rate+1, 1<<32))*time.Second)
 	}
 	if reorders > 0 {
@@ -148,6 +149,6 @@ func (c *command) printJSON(p *plan.Plan) error {
 }
 
 func (c *command) printProgress(p balance.Progress) {
-	c.o.Printf("%d of %s done, %d moving, %s of %s copied\n", p.Done, tool.Counted(p.Total, "partition"), p.Running,
+	c.o.Printf("%d of %s done, %d moving, %s of %s copied\n", p.Done, phrase.Counted(p.Total, "partition"), p.Running,
 		balance.FormatBytes(p.CopiedBytes), balance.FormatBytes(p.TotalBytes))
 }

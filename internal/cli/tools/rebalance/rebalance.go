@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"barnabas/client"
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/progress"
 	"barnabas/internal/cli/tool"
@@ -140,7 +141,7 @@ func (c *command) run() error {
 	if c.set.Has("cancel") {
 		n, err := c.runner.Cancel(c.o.Context)
 		if err == nil {
-			c.o.Printf("Cancelled %s. No throttle of rebalance or drain is left on the live brokers.\n", tool.Counted(n, "move"))
+			c.o.Printf("Cancelled %s. No throttle of rebalance or drain is left on the live brokers.\n", phrase.Counted(n, "move"))
 		}
 		return err
 	}
@@ -193,7 +194,7 @@ func (c *command) plan(known []int32) (*balance.State, *plan.Plan, error) {
 // would undo by returning.
 func (c *command) checkBroker(b *balance.Broker, change plan.BrokerChange) error {
 	if !b.Live && change.Before.Replicas > 0 && len(c.goal.Drain) == 0 && !slices.Contains(c.goal.Exclude, b.ID) {
-		return tool.WithHint(fmt.Errorf("broker %d is down and holds %s", b.ID, tool.Counted(change.Before.Replicas, "replica")),
+		return tool.WithHint(fmt.Errorf("broker %d is down and holds %s", b.ID, phrase.Counted(change.Before.Replicas, "replica")),
 			"Start it, move its replicas with barnabas cluster drain %d, or leave it out with --exclude %[1]d.", b.ID)
 	}
 	free := int64(0)
@@ -247,9 +248,9 @@ func (c *command) execute(s *balance.State, p *plan.Plan) error {
 		if err != nil {
 			return fmt.Errorf("%w\nMoves that have started continue. Run the command again to resume, or with --cancel to undo them", err)
 		}
-		c.o.Printf("Reassigned %s and elected %s.\n", tool.Counted(result.Moved, "partition"), tool.Counted(result.Elected, "preferred leader"))
+		c.o.Printf("Reassigned %s and elected %s.\n", phrase.Counted(result.Moved, "partition"), phrase.Counted(result.Elected, "preferred leader"))
 		if n := len(result.Failed); n > 0 {
-			return tool.WithHint(fmt.Errorf("%s did not move:\n%s", tool.Counted(n, "partition"), strings.Join(result.Failed[:min(n, listedMoves)], "\n")),
+			return tool.WithHint(fmt.Errorf("%s did not move:\n%s", phrase.Counted(n, "partition"), strings.Join(result.Failed[:min(n, listedMoves)], "\n")),
 				"Run the command again for a new plan.")
 		}
 		if len(c.goal.Drain) == 0 {
@@ -271,7 +272,7 @@ func (c *command) execute(s *balance.State, p *plan.Plan) error {
 func (c *command) checkFactor(s *balance.State) error {
 	for _, p := range s.Partitions {
 		if (p.Leader < 0 || p.Moving()) && slices.Contains(c.goal.Topics, p.Topic) && len(p.Target()) < c.goal.ReplicationFactor {
-			return tool.WithHint(fmt.Errorf("%s still has %s", p.String(), tool.Counted(len(p.Target()), "replica")),
+			return tool.WithHint(fmt.Errorf("%s still has %s", p.String(), phrase.Counted(len(p.Target()), "replica")),
 				"It had no leader, or was being reassigned. Run the command again when it has a leader.")
 		}
 	}
@@ -287,11 +288,11 @@ func (c *command) checkEmpty(s *balance.State) error {
 			}
 		}
 		if len(left) > 0 {
-			return tool.WithHint(fmt.Errorf("broker %d still holds %s, such as %s", id, tool.Counted(len(left), "replica"), left[0]),
+			return tool.WithHint(fmt.Errorf("broker %d still holds %s, such as %s", id, phrase.Counted(len(left), "replica"), left[0]),
 				"A partition without a leader cannot be copied; barnabas doctor lists those. Otherwise run the command again.")
 		}
 		if n := s.Broker(id).Unlisted; n > 0 {
-			return tool.WithHint(fmt.Errorf("broker %d still holds %s of topics that are not listed for this user", id, tool.Counted(n, "replica")),
+			return tool.WithHint(fmt.Errorf("broker %d still holds %s of topics that are not listed for this user", id, phrase.Counted(n, "replica")),
 				"The command needs Describe on all topics. If a topic was just deleted, run it again.")
 		}
 		c.o.Printf("Broker %d holds no replicas.\n", id)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/adminops/whyclient"
 )
@@ -43,14 +44,14 @@ func (*GroupReport) collect(c *whyclient.Cluster, group string) ([]byte, error) 
 }
 
 func (w *GroupReport) print(out io.Writer, now time.Time) {
-	fmt.Fprintf(out, "Group %s is %s with %s.\n", tool.Printable(w.Group), w.State, tool.Counted(w.Members, "member"))
+	fmt.Fprintf(out, "Group %s is %s with %s.\n", tool.Printable(w.Group), w.State, phrase.Counted(w.Members, "member"))
 	if len(w.Rebalances) == 0 {
 		fmt.Fprint(out, "\nNo rebalance since this node became the coordinator.\n")
 	} else {
 		fmt.Fprint(out, "\nRecent rebalances, newest first:\n")
 	}
 	for _, r := range w.Rebalances {
-		fmt.Fprintf(out, "  %s ago  %-22s took %s, %s: generation %d, %s", round(now.Sub(r.Began)), r.Cause, round(seconds(r.TookSeconds)), r.Outcome, r.Generation, tool.Counted(r.Members, "member"))
+		fmt.Fprintf(out, "  %s ago  %-22s took %s, %s: generation %d, %s", round(now.Sub(r.Began)), r.Cause, round(seconds(r.TookSeconds)), r.Outcome, r.Generation, phrase.Counted(r.Members, "member"))
 		if r.Member != "" {
 			fmt.Fprintf(out, "; by %s (%s)", tool.Printable(r.Member), tool.Printable(r.Client))
 		}
@@ -88,7 +89,7 @@ func (w *GroupReport) print(out io.Writer, now time.Time) {
 		if stuck == 1 {
 			fmt.Fprint(out, "\nStuck partitions (the group has members and lag, but commits nothing):\n")
 		}
-		fmt.Fprintf(out, "  %s-%d has been at offset %d for %s, with a lag of %s\n", p.Topic, p.Partition, p.Committed, round(seconds(p.StillSeconds)), tool.Counted(p.Lag, "record"))
+		fmt.Fprintf(out, "  %s-%d has been at offset %d for %s, with a lag of %s\n", p.Topic, p.Partition, p.Committed, round(seconds(p.StillSeconds)), phrase.Counted(p.Lag, "record"))
 	}
 	if stuck == 0 {
 		fmt.Fprint(out, "\nNo partition is stuck.\n")
@@ -103,10 +104,10 @@ func (w *GroupReport) print(out io.Writer, now time.Time) {
 			fmt.Fprint(out, "\nPartitions with lag:\n")
 		}
 		if p.NoRecords {
-			_, _ = fmt.Fprintf(out, "  %s-%d has a lag of %s, but no record to read\n", p.Topic, p.Partition, tool.Counted(p.Lag, "offset"))
+			_, _ = fmt.Fprintf(out, "  %s-%d has a lag of %s, but no record to read\n", p.Topic, p.Partition, phrase.Counted(p.Lag, "offset"))
 			continue
 		}
-		fmt.Fprintf(out, "  %s-%d has a lag of %s, waiting for %s\n", p.Topic, p.Partition, tool.Counted(p.Lag, "record"), round(seconds(p.BehindSeconds)))
+		fmt.Fprintf(out, "  %s-%d has a lag of %s, waiting for %s\n", p.Topic, p.Partition, phrase.Counted(p.Lag, "record"), round(seconds(p.BehindSeconds)))
 	}
 }
 
@@ -118,7 +119,7 @@ func (w *GroupReport) printDeleted(out io.Writer) {
 			continue
 		}
 		fmt.Fprintf(out, "%s  %s-%d is at offset %d, but the log starts at %d: the lag includes %s\n",
-			heading, p.Topic, p.Partition, p.Committed, p.LogStart, tool.Counted(p.LogStart-p.Committed, "deleted offset"))
+			heading, p.Topic, p.Partition, p.Committed, p.LogStart, phrase.Counted(p.LogStart-p.Committed, "deleted offset"))
 		heading = ""
 	}
 }

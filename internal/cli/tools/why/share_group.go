@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/cli/tool"
 )
 
@@ -28,7 +29,7 @@ func (w *GroupReport) printShares(out io.Writer, now time.Time) {
 		}
 		lag := "an unknown lag"
 		if p.Lag >= 0 {
-			lag = "a lag of " + tool.Counted(p.Lag, "record")
+			lag = "a lag of " + phrase.Counted(p.Lag, "record")
 		}
 		fmt.Fprintf(&text, "  %s-%d has %s", p.Topic, p.Partition, lag)
 		switch s := p.State; {

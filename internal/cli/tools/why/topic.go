@@ -5,6 +5,7 @@ import (
 	"io"
 	"time"
 
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/adminops/whyclient"
 )
@@ -38,7 +39,7 @@ func (a *TopicReport) print(w io.Writer, _ time.Time) {
 			_, _ = fmt.Fprintf(w, " on node %d", *p.Node)
 		}
 		if f := p.Facts; f.State == "online" {
-			fmt.Fprintf(w, ": offsets %d to %d, %s in %s", f.LogStartOffset, f.LogEndOffset, tool.Counted(f.Bytes, "byte"), tool.Counted(f.Segments, "segment"))
+			fmt.Fprintf(w, ": offsets %d to %d, %s in %s", f.LogStartOffset, f.LogEndOffset, phrase.Counted(f.Bytes, "byte"), phrase.Counted(f.Segments, "segment"))
 		}
 		fmt.Fprintln(w)
 		for _, r := range p.Reasons {

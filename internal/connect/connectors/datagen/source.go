@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/base/retry"
 	"barnabas/internal/connect/connectors/datagen/generator"
 )
 
@@ -119,12 +120,8 @@ func (s *source) awaitDue(ctx context.Context, end time.Time) bool {
 }
 
 func sleepUntil(ctx context.Context, t time.Time) {
-	if t.IsZero() {
-		return
-	}
-	select {
-	case <-ctx.Done():
-	case <-time.After(time.Until(t)):
+	if !t.IsZero() {
+		retry.Sleep(ctx, time.Until(t))
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/internal/base/httpclient"
+	"barnabas/internal/security/certs"
 	"barnabas/internal/security/credentials/keystore"
 )
 
@@ -38,23 +39,15 @@ func NewClient(ssl map[string]string) (*http.Client, error) {
 		if err != nil {
 			return nil, fmt.Errorf("ssl.truststore.location: %w", err)
 		}
-		c.RootCAs = poolOf(trusted)
+		c.RootCAs = certs.Pool(trusted)
 	}
 	if _, set := ssl[HostCheckKey]; set && text(HostCheckKey) == "" {
 		c.InsecureSkipVerify = true // the chain is still verified
 		c.VerifyConnection = func(state tls.ConnectionState) error {
-			_, err := state.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: c.RootCAs, Intermediates: poolOf(state.PeerCertificates[1:])})
+			_, err := state.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: c.RootCAs, Intermediates: certs.Pool(state.PeerCertificates[1:])})
 			return err
 		}
 	}
 	// No connection is kept: requests are rare, and one that fails on a stale connection could not be repeated safely.
 	return httpclient.New(httpclient.Options{ConnectTimeout: 10 * time.Second, HandshakeTimeout: 10 * time.Second, TLS: c}), nil
-}
-
-func poolOf(certificates []*x509.Certificate) *x509.CertPool {
-	pool := x509.NewCertPool()
-	for _, certificate := range certificates {
-		pool.AddCert(certificate)
-	}
-	return pool
 }

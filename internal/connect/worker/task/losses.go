@@ -5,6 +5,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"barnabas/internal/base/phrase"
 )
 
 // lossKind is a way in which a record is not delivered as it was.
@@ -68,7 +70,7 @@ func (l *losses) text(now time.Time) string {
 		if k.count >= 2*k.shown || (k.count > k.shown && now.Sub(k.shownAt) >= stallRefresh) {
 			k.shown = k.count
 			k.shownAt = now
-			k.line = fmt.Sprintf("%s%s since %s; last: %s", prefix, countOfRecords(k.count), timestamp(k.first), shorten(k.last, maxCause))
+			k.line = fmt.Sprintf("%s%s since %s; last: %s", prefix, countOfRecords(k.count), timestamp(k.first), phrase.Shorten(k.last, maxCause))
 		}
 		lines = append(lines, k.line)
 	}

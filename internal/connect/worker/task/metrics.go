@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"barnabas/internal/base/phrase"
+
 	"github.com/prometheus/client_golang/prometheus"
 )
 
@@ -102,7 +104,7 @@ func (t *Task) collect(out chan<- prometheus.Metric) {
 	state := t.published.State
 	if t.stall != "" {
 		stalled = 1
-		targetError = strings.ToValidUTF8(shorten(t.targetError, maxErrorLabel), "?")
+		targetError = strings.ToValidUTF8(phrase.Shorten(t.targetError, maxErrorLabel), "?")
 	}
 	t.reporting.Unlock()
 	emit("stalled", stalledHelp, prometheus.GaugeValue, stalled, nil)

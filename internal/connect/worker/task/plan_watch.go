@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/base/phrase"
 )
 
 // planWatch follows the connectors that keep failing to plan their tasks. Such a connector may have no
@@ -45,7 +46,7 @@ func (w *planWatch) note(ctx context.Context, connector string, now time.Time, e
 		plan.release = context.AfterFunc(ctx, func() { w.forget(connector, plan) })
 		w.failing[connector] = plan
 	}
-	plan.progress.fail(now, restarted, shorten(err.Error(), maxCause))
+	plan.progress.fail(now, restarted, phrase.Shorten(err.Error(), maxCause))
 	if reason := plan.progress.failing(); reason != "" {
 		return hiddenError{message: StalledPrefix + reason, cause: err}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/connect"
+	"barnabas/internal/base/phrase"
 	"barnabas/serde"
 )
 
@@ -97,7 +98,7 @@ func (a *attempt) countSkipped(topic string, origin *client.Record, failure *rec
 // noteUndelivered notes a skipped or dropped record in the task's progress. Origin is nil in a source, and the message
 // has no secrets.
 func (a *attempt) noteUndelivered(topic string, origin *client.Record, failure *recordError, message string) {
-	cause := shorten(failure.summary(message), maxCause)
+	cause := phrase.Shorten(failure.summary(message), maxCause)
 	if origin != nil {
 		cause = fmt.Sprintf("offset %d of %s-%d: %s", origin.Offset, origin.Topic, origin.Partition, cause)
 	}
@@ -105,7 +106,7 @@ func (a *attempt) noteUndelivered(topic string, origin *client.Record, failure *
 		p.active = now
 		skipped := single(now, cause)
 		if !failure.byTarget {
-			skipped.message = shorten(message, maxCause)
+			skipped.message = phrase.Shorten(message, maxCause)
 		}
 		if origin != nil {
 			p.finish(now)

@@ -14,6 +14,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/base/chans"
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/base/retry"
 	"barnabas/internal/connect/worker/plugins"
 )
@@ -242,7 +243,7 @@ func (t *Task) publishLocked() {
 		}
 		status.Trace = trace
 	}
-	status.Trace = shorten(status.Trace, maxTrace)
+	status.Trace = phrase.Shorten(status.Trace, maxTrace)
 	if t.lossText != "" {
 		status.Trace = strings.TrimSpace(status.Trace + "\n" + t.lossText)
 	}

@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"barnabas/internal/base/phrase"
 )
 
 // StalledPrefix begins the trace of a task or connector that makes no progress. Its state stays
@@ -62,12 +64,12 @@ func (w *watch) move() {
 
 // fail notes a failure. The cause must be free of secrets.
 func (w *watch) fail(kind failureKind, cause string) {
-	w.update(func(p *progress, now time.Time) { p.fail(now, kind, shorten(cause, maxCause)) })
+	w.update(func(p *progress, now time.Time) { p.fail(now, kind, phrase.Shorten(cause, maxCause)) })
 }
 
 // noteTargetError notes why a sink's target has not taken records. The error must be free of secrets.
 func (w *watch) noteTargetError(message string) {
-	w.update(func(p *progress, _ time.Time) { p.targetError = shorten(message, maxCause) })
+	w.update(func(p *progress, _ time.Time) { p.targetError = phrase.Shorten(message, maxCause) })
 }
 
 // retryRecord notes that a transform or converter is called again for a record. The message must be
@@ -75,7 +77,7 @@ func (w *watch) noteTargetError(message string) {
 func (w *watch) retryRecord(cause, message string) {
 	w.update(func(p *progress, now time.Time) {
 		p.fail(now, retried, cause)
-		p.failures[retried].message = shorten(message, maxCause)
+		p.failures[retried].message = phrase.Shorten(message, maxCause)
 		if p.retryingSince.IsZero() {
 			p.retryingSince = now
 		}
@@ -210,11 +212,4 @@ func (s *stallText) offer(now time.Time, text string) {
 		s.text = text
 		s.changed = now
 	}
-}
-
-func shorten(text string, limit int) string {
-	if len(text) > limit {
-		return text[:limit] + "..."
-	}
-	return text
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/formats/schemas/limits"
 )
 
@@ -195,7 +196,7 @@ func (c *checker) explainNamed(r, w *Node, path string) {
 		c.report(path, "the reader's %s lacks the writer's symbol %s and has no default", r.describe(), limits.Quote(symbol))
 	}
 	if path != "" {
-		path = limits.Shorten(path, 200) + "."
+		path = phrase.Shorten(path, 200) + "."
 	}
 	for _, f := range r.Fields {
 		switch matches := c.writerFields(f, w); {

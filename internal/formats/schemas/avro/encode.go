@@ -10,6 +10,7 @@ import (
 	"sync"
 	"unicode/utf8"
 
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/formats/schemas/jsontree"
 	"barnabas/internal/formats/schemas/limits"
 )
@@ -119,7 +120,7 @@ func (e *encoder) plain(n *Node, v jsontree.Value, depth int) error {
 	case Int, Long:
 		x, ok := v.Int64()
 		if !ok || (n.Kind == Int && x != int64(int32(x))) {
-			return fmt.Errorf("%s is not a valid %s", limits.Shorten(v.Text(), 40), n.Name)
+			return fmt.Errorf("%s is not a valid %s", phrase.Shorten(v.Text(), 40), n.Name)
 		}
 		e.long(x)
 	case String:
@@ -177,7 +178,7 @@ func (e *encoder) float(n *Node, v jsontree.Value) error {
 	}
 	switch {
 	case err != nil:
-		return fmt.Errorf("%s is out of range for a %s", limits.Shorten(text, 40), n.Name)
+		return fmt.Errorf("%s is out of range for a %s", phrase.Shorten(text, 40), n.Name)
 	case bits == 32:
 		e.out = AppendFloat(e.out, float32(x))
 	default:

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"barnabas/internal/formats/schemas/limits"
+	"barnabas/internal/base/phrase"
 )
 
 // maxDecimalDigits bounds a decimal that is converted to or from text, which takes more than linear time.
@@ -66,9 +66,9 @@ func (f form) parseDecimal(number string) ([]byte, error) {
 	case significant == "":
 		return []byte{0}, nil
 	case zeros < 0:
-		return nil, fmt.Errorf("%s would be rounded: the decimal has a scale of %d", limits.Shorten(number, 40), f.scale)
+		return nil, fmt.Errorf("%s would be rounded: the decimal has a scale of %d", phrase.Shorten(number, 40), f.scale)
 	case int64(len(significant))+zeros > f.maxDigits():
-		return nil, fmt.Errorf("%s has more than %d digits at a scale of %d", limits.Shorten(number, 40), f.maxDigits(), f.scale)
+		return nil, fmt.Errorf("%s has more than %d digits at a scale of %d", phrase.Shorten(number, 40), f.maxDigits(), f.scale)
 	}
 	unscaled, _ := new(big.Int).SetString(significant+strings.Repeat("0", int(zeros)), 10)
 	negative := number[0] == '-'

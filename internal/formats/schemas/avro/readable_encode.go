@@ -7,6 +7,7 @@ import (
 	"math"
 	"strconv"
 
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/formats/schemas/jsontree"
 	"barnabas/internal/formats/schemas/limits"
 )
@@ -92,7 +93,7 @@ func exactFloat(n *Node, v jsontree.Value) error {
 	}
 	x, err := strconv.ParseFloat(v.Text(), bits)
 	if err != nil {
-		return fmt.Errorf("%s is out of range for a %s", limits.Shorten(v.Text(), 40), n.Name)
+		return fmt.Errorf("%s is out of range for a %s", phrase.Shorten(v.Text(), 40), n.Name)
 	}
 	given := v.Decimal()
 	for _, fraction := range []int{-1, min(given.Digits()-1, maxExactDigits)} {
@@ -100,7 +101,7 @@ func exactFloat(n *Node, v jsontree.Value) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("%s would be rounded to %s in a %s", limits.Shorten(v.Text(), 40), jsontree.AppendFloat(nil, x, bits), n.Name)
+	return fmt.Errorf("%s would be rounded to %s in a %s", phrase.Shorten(v.Text(), 40), jsontree.AppendFloat(nil, x, bits), n.Name)
 }
 
 func (e *encoder) bareUnion(n *Node, f form, v jsontree.Value, depth int) error {
@@ -156,7 +157,7 @@ func (e *encoder) decimal(n *Node, f form, v jsontree.Value) error {
 	if f.notation != asDecimal {
 		f.scale = writtenScale(text)
 		if f.scale < math.MinInt32 || f.scale > math.MaxInt32 {
-			return fmt.Errorf("the exponent of %s is out of range", limits.Shorten(text, 40))
+			return fmt.Errorf("the exponent of %s is out of range", phrase.Shorten(text, 40))
 		}
 	}
 	content, err := f.parseDecimal(text)
@@ -171,7 +172,7 @@ func (e *encoder) decimal(n *Node, f form, v jsontree.Value) error {
 	case n.Kind == Bytes:
 		e.out = AppendBytes(e.out, content)
 	case len(content) > n.Size:
-		return fmt.Errorf("%s does not fit the %d bytes of %s", limits.Shorten(text, 40), n.Size, n.describe())
+		return fmt.Errorf("%s does not fit the %d bytes of %s", phrase.Shorten(text, 40), n.Size, n.describe())
 	case n.Size > e.end-len(e.out):
 		return limits.TooLarge()
 	default:

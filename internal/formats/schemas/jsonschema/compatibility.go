@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/formats/schemas/jsonformat"
 	"barnabas/internal/formats/schemas/limits"
 )
@@ -108,7 +109,7 @@ func (p *problem) messages(all []string, path string, visited map[*problem]bool)
 		return all
 	}
 	visited[p] = true
-	path = limits.Shorten(path+limits.Shorten(p.step, 100), 300)
+	path = phrase.Shorten(path+phrase.Shorten(p.step, 100), 300)
 	place := "the top-level value"
 	if path != "" {
 		place = "field " + limits.Quote(strings.TrimPrefix(path, "."))

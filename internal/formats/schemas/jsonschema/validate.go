@@ -9,6 +9,7 @@ import (
 	"sync"
 	"unicode/utf8"
 
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/formats/schemas/jsonformat"
 	"barnabas/internal/formats/schemas/jsontree"
 	"barnabas/internal/formats/schemas/limits"
@@ -265,7 +266,7 @@ func show(value jsontree.Value) string {
 	case jsontree.Array, jsontree.Object:
 		return limits.Quote(string(jsontree.Append(nil, value, 0)))
 	}
-	return limits.Shorten(value.Text(), 40)
+	return phrase.Shorten(value.Text(), 40)
 }
 
 func (v *validator) checkNumber(n *node, x jsontree.Decimal) bool {
@@ -394,7 +395,7 @@ func (v *validator) checkPresence(n *node, value jsontree.Value, seen []bool) bo
 		}
 		for _, name := range d.required {
 			if !has(name) {
-				return v.failMissing(name, limits.Quote(limits.Shorten(d.name, 100))+" depends on it")
+				return v.failMissing(name, limits.Quote(phrase.Shorten(d.name, 100))+" depends on it")
 			}
 		}
 		if !v.check(d.schema, value, seen) {

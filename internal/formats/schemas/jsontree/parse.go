@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unsafe"
 
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/formats/schemas/jsonscan"
 	"barnabas/internal/formats/schemas/limits"
 )
@@ -70,7 +71,7 @@ func (p *Parser) parse(text string) (Value, error) {
 func (p *Parser) expected(what string) error {
 	err := p.in.Expected(what)
 	if rest := p.in.Text[p.in.Pos:]; rest != "" {
-		return fmt.Errorf("%w, found %q", err, limits.Shorten(rest, 12))
+		return fmt.Errorf("%w, found %q", err, phrase.Shorten(rest, 12))
 	}
 	return err
 }

@@ -9,7 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf8"
+
+	"barnabas/internal/base/phrase"
 )
 
 const (
@@ -45,19 +46,8 @@ func TooManyValues() error { return fmt.Errorf("more than %d values", Values) }
 // TooLarge returns the error for a record beyond DataBytes.
 func TooLarge() error { return fmt.Errorf("the record is larger than %d bytes", DataBytes) }
 
-// Shorten cuts a user's text to at most n bytes and an ellipsis.
-func Shorten(s string, n int) string {
-	if len(s) <= n {
-		return s
-	}
-	for n > 0 && !utf8.RuneStart(s[n]) {
-		n--
-	}
-	return s[:n] + "..."
-}
-
 // Quote makes a user's text fit for a message: short, quoted and escaped.
-func Quote(s string) string { return strconv.Quote(Shorten(s, 200)) }
+func Quote(s string) string { return strconv.Quote(phrase.Shorten(s, 200)) }
 
 // pathError is an error at a place in a record or a schema.
 type pathError struct {
@@ -76,7 +66,7 @@ func (e *pathError) Unwrap() error { return e.err }
 // At prefixes the path of err with one field name, key or index. Paths are
 // built while an error returns, so success costs nothing.
 func At(step string, err error) error {
-	step = strings.Clone(Shorten(step, 100))
+	step = strings.Clone(phrase.Shorten(step, 100))
 	if p, ok := errors.AsType[*pathError](err); ok && error(p) == err {
 		p.steps = append(p.steps, step)
 		return p

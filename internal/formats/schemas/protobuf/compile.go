@@ -16,6 +16,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/descriptorpb"
 
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/formats/schemas/limits"
 )
 
@@ -208,7 +209,7 @@ func plain(err error) error {
 			return ' '
 		}
 		return r
-	}, limits.Shorten(text, 500)))
+	}, phrase.Shorten(text, 500)))
 }
 
 func parseText(path, text string, v validation) (parser.Result, int, error) {

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/formats/schemas/jsontree"
 	"barnabas/internal/formats/schemas/limits"
 )
@@ -314,7 +315,7 @@ func numberBits(f *field, v jsontree.Value) (uint64, error) {
 		bits, err = parseNumber(f.kind, jsontree.ParseDecimal(text).String())
 	}
 	if err != nil {
-		return 0, fmt.Errorf("%s is not a valid %s", limits.Shorten(text, 40), f.kind)
+		return 0, fmt.Errorf("%s is not a valid %s", phrase.Shorten(text, 40), f.kind)
 	}
 	return bits, nil
 }

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/formats/schemas/limits"
 )
 
@@ -124,5 +125,5 @@ func (s *Schema) named(name string) (*message, error) {
 	if declared == "" {
 		declared = "none"
 	}
-	return nil, fmt.Errorf("the schema has no message %s; it declares %s", limits.Quote(name), limits.Shorten(declared, 300))
+	return nil, fmt.Errorf("the schema has no message %s; it declares %s", limits.Quote(name), phrase.Shorten(declared, 300))
 }

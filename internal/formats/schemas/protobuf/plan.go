@@ -93,7 +93,7 @@ func plan(files []protoreflect.FileDescriptor) map[protoreflect.FullName]*messag
 func (p *planner) add(m *message, d protoreflect.FieldDescriptor) {
 	f := &field{
 		descriptor: d, name: string(d.Name()), index: int32(len(m.fields)), number: d.Number(),
-		kind: d.Kind(), wireType: wireType(d.Kind()),
+		kind: d.Kind(), wireType: WireType(d.Kind()),
 		list: d.IsList(), isMap: d.IsMap(), packed: d.IsPacked(), presence: d.HasPresence(),
 		required: d.Cardinality() == protoreflect.Required, checkUTF8: d.Syntax() == protoreflect.Proto3,
 	}
@@ -140,7 +140,8 @@ func (p *planner) enum(d protoreflect.EnumDescriptor) *enum {
 	return e
 }
 
-func wireType(k protoreflect.Kind) protowire.Type {
+// WireType returns the wire type of a field that is not packed.
+func WireType(k protoreflect.Kind) protowire.Type {
 	switch k {
 	case protoreflect.Fixed32Kind, protoreflect.Sfixed32Kind, protoreflect.FloatKind:
 		return protowire.Fixed32Type

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/descriptorpb"
 
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/formats/schemas/limits"
 )
@@ -275,8 +276,8 @@ func clearUninterpreted(m protoreflect.Message) {
 func (r *resolver) unknownType(e *element, name string) error {
 	for _, i := range r.outline.all(importElement) {
 		if !r.exists(i.name) {
-			return faultAt(e, "unknown type %s; the import %s is neither built in nor among the references", limits.Shorten(name, 200), limits.Quote(i.name))
+			return faultAt(e, "unknown type %s; the import %s is neither built in nor among the references", phrase.Shorten(name, 200), limits.Quote(i.name))
 		}
 	}
-	return faultAt(e, "unknown type %s", limits.Shorten(name, 200))
+	return faultAt(e, "unknown type %s", phrase.Shorten(name, 200))
 }

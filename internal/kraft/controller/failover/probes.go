@@ -1,6 +1,10 @@
 package failover
 
-import "time"
+import (
+	"time"
+
+	"barnabas/internal/base/instant"
+)
 
 // The owner's probe half-closes its connection, because any broker then closes it without a log line, whatever its
 // security protocol. The owner also uses the results in two other ways. It prefers a broker that has just responded
@@ -51,13 +55,13 @@ func (d *Detector) Due(now time.Time) (targets []Target, next time.Time) {
 			b.startedRound = d.round
 			targets = append(targets, b.Target)
 		case d.needsProbes(b):
-			next = earlier(next, b.nextProbe)
+			next = instant.Sooner(next, b.nextProbe)
 		}
 		if b.inFlight && b.unansweredSince.IsZero() && d.mayBeSilent(b) {
 			b.unansweredSince = now
 		}
-		next = earlier(next, d.nextSilenceCheck(b))
-		next = earlier(next, d.nextPeerCheck(b))
+		next = instant.Sooner(next, d.nextSilenceCheck(b))
+		next = instant.Sooner(next, d.nextPeerCheck(b))
 	}
 	return targets, next
 }
@@ -72,14 +76,6 @@ func (d *Detector) needsProbes(b *broker) bool {
 	mayBeReachableAgain := d.active && unfencedAndUnanswered && heartbeatSinceProbe
 	mayHaveFailed := d.mayBeDead(b) || d.mayBeSilent(b)
 	return unverified || mayBeReachableAgain || mayHaveFailed
-}
-
-// earlier returns the earlier of two times, where the zero time stands for never.
-func earlier(a, b time.Time) time.Time {
-	if a.IsZero() || (!b.IsZero() && b.Before(a)) {
-		return b
-	}
-	return a
 }
 
 // Probed records the result of a probe.

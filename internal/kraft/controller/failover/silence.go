@@ -3,6 +3,7 @@ package failover
 import (
 	"time"
 
+	"barnabas/internal/base/instant"
 	"barnabas/internal/base/progress"
 )
 
@@ -59,7 +60,7 @@ func (d *Detector) recordHeartbeat(b *broker, now time.Time) {
 	b.lastHeartbeat = now
 	b.late = late
 	if !late {
-		b.leaseEnd = later(b.leaseEnd, now.Add(d.expectedInterval(b)+progress.Timeout))
+		b.leaseEnd = instant.Later(b.leaseEnd, now.Add(d.expectedInterval(b)+progress.Timeout))
 	}
 	b.unansweredSince = time.Time{}
 	if b.state == awaitsProbeResponse {
@@ -71,13 +72,6 @@ func (d *Detector) recordHeartbeat(b *broker, now time.Time) {
 	if now.Sub(b.steadySince) >= probationPeriod {
 		b.onProbation = false
 	}
-}
-
-func later(a, b time.Time) time.Time {
-	if b.After(a) {
-		return b
-	}
-	return a
 }
 
 // detectsSilence reports whether this controller could find the broker silent.
@@ -125,7 +119,7 @@ func (d *Detector) checkSilence(b *broker) {
 
 // overdue reports whether the broker's probes have been unanswered for too long (invariant 2).
 func (d *Detector) overdue(b *broker) bool {
-	return !b.unansweredSince.IsZero() && d.judge.Overdue(later(b.unansweredSince, d.cutOffAt))
+	return !b.unansweredSince.IsZero() && d.judge.Overdue(instant.Later(b.unansweredSince, d.cutOffAt))
 }
 
 // nextSilenceCheck returns when time alone can change what is known of the broker's silence, or zero.

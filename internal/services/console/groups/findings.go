@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/base/ptr"
 )
 
@@ -50,7 +50,7 @@ func findings(g Group, stuck time.Duration) []Finding {
 	case g.Coordinator < 0:
 		add("info", "Members are not shown", "The cluster lists this group with the type %s, but does not describe it.", g.Type)
 	case g.State == "NotReady" && len(g.missingTopics) > 0:
-		add("bad", "Topics are missing", "No task is assigned without %s. Create the input topics. The brokers create the internal ones if the application may.", firstFew(g.missingTopics))
+		add("bad", "Topics are missing", "No task is assigned without %s. Create the input topics. The brokers create the internal ones if the application may.", phrase.FirstFew(g.missingTopics, 3, ", "))
 	case g.State == "NotReady":
 		add("warn", "The group is not ready", "No task is assigned until the topics fit the topology, for example in their numbers of partitions. The application logs the reason.")
 	case g.Type == shareType && len(g.Members) > 0 && len(g.Partitions) == 0:
@@ -85,7 +85,7 @@ func (g Group) partitionsWhere(is func(Partition) bool) string {
 			names = append(names, fmt.Sprintf("%s-%d", p.Topic, p.Partition))
 		}
 	}
-	return firstFew(names)
+	return phrase.FirstFew(names, 3, ", ")
 }
 
 func (g Group) membersWhere(is func(Member) bool) string {
@@ -95,13 +95,5 @@ func (g Group) membersWhere(is func(Member) bool) string {
 			names = append(names, fmt.Sprintf("%s (%s)", m.ClientID, m.Host))
 		}
 	}
-	return firstFew(names)
-}
-
-func firstFew(names []string) string {
-	const shown = 3
-	if len(names) > shown {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:shown], ", "), len(names)-shown)
-	}
-	return strings.Join(names, ", ")
+	return phrase.FirstFew(names, 3, ", ")
 }

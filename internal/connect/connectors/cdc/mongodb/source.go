@@ -12,6 +12,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/bson"
 
 	"barnabas/connect"
+	"barnabas/internal/base/retry"
 	"barnabas/internal/connect/connectors/cdc"
 	"barnabas/internal/connect/drivers/mongoconn"
 )
@@ -174,7 +175,7 @@ func (s *source) Poll(ctx context.Context, b connect.Batch) (err error) {
 	case s.config.snapshots.stream:
 		err = s.handleLoss(ctx, s.pollStream(ctx, b))
 	default:
-		pause(ctx, time.Second)
+		retry.Sleep(ctx, time.Second)
 	}
 	if err != nil || (!s.unmarked && s.revision == s.incremental.Revision()) {
 		return err
@@ -197,7 +198,7 @@ func (s *source) savePosition(ctx context.Context, b connect.Batch) error {
 	}
 	s.unsaved = s.task.Committed(s.config.partition())[tokenKey] != s.awaited
 	if s.unsaved {
-		pause(ctx, 10*time.Millisecond)
+		retry.Sleep(ctx, 10*time.Millisecond)
 	}
 	return nil
 }
@@ -252,11 +253,4 @@ func (s *source) Close() error {
 	s.initial.close()
 	s.blocking.close()
 	return errors.Join(s.incremental.Close(), s.server.Close())
-}
-
-func pause(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }

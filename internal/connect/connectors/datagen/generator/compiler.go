@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"strconv"
 
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/formats/schemas/avro"
-	"barnabas/internal/formats/schemas/limits"
 )
 
 // compiler turns types into rules.
@@ -110,7 +110,7 @@ func scalar(n *avro.Node, a *annotations) rule {
 func (c *compiler) record(n *avro.Node, path string) (rule, error) {
 	fields := make([]rule, len(n.Fields))
 	for i, field := range n.Fields {
-		at := path + "." + limits.Shorten(field.Name, 60)
+		at := path + "." + phrase.Shorten(field.Name, 60)
 		if c.HideNames {
 			at = path + ".#" + strconv.Itoa(i+1)
 		}
