@@ -122,3 +122,43 @@ func TestOnlyQuotasThatAFollowerHasSetAreChanged(t *testing.T) {
 	follow(nil)
 	wantQuotas("map[request_percentage:1]")
 }
+
+func TestARefusedQuotaIsTriedAgain(t *testing.T) {
+	t.Parallel()
+	p := startPair(t)
+	p.source.Other.Access.Quotas = []state.Quota{{Entity: map[string]*string{"user": new("bob")}, Values: map[string]float64{"unknown_rate": 1}}}
+	p.backUp()
+	p.followWithStatus()
+	s := p.openSession()
+	f := New(p.options)
+	for range 2 {
+		check(t, f.applyNewest(t.Context(), s))
+		wantText(t, "failures", f.Status().Failures, "refuses to set quotas")
+	}
+}
+
+func TestALaterPromotionListsTheACLsThatItDeletes(t *testing.T) {
+	t.Parallel()
+	p := startPair(t, withAuthorizer()...)
+	p.source.Other.Access = state.Access{Authorizer: true, ACLs: []state.ACL{state.ACL(allowance("GROUP", "LITERAL", "billing"))}}
+	p.backUp()
+	p.followWithStatus()
+	for name, c := range map[string]struct {
+		change func(*promotion)
+		want   string
+	}{
+		"a later one":                 {change: func(*promotion) {}, want: "deleted on the standby too"},
+		"the first one":               {change: func(p *promotion) { p.number = 0 }},
+		"a continued one":             {change: func(p *promotion) { p.continues = true }},
+		"one of deleted topics":       {change: func(p *promotion) { p.Deleted = true }},
+		"one that skips ACLs":         {change: func(p *promotion) { p.SkipACLs = true }},
+		"its follower skips ACLs":     {change: func(p *promotion) { p.saved.standby.SkipACLs = true }},
+		"the backup cannot read them": {change: func(p *promotion) { p.newest.Access.ACLsUnknown = true }},
+	} {
+		later := &promotion{PromotionOptions: p.promotionOptions(Selection{}), saved: must(readSavedState(t.Context(), p.options.Cluster)), newest: state.Point{State: state.New()}, number: 1}
+		c.change(later)
+		report := later.newReport()
+		check(t, later.describeRevokedACLs(t.Context(), report))
+		wantText(t, name, report.Warnings, c.want)
+	}
+}

@@ -128,6 +128,13 @@ func TestAPlannedPromotionWaitsForEachDifference(t *testing.T) {
 			c.addGroup("billing", "Stable")
 			c.addGroup("connect", "Stable")
 		}},
+		"a member that also reads other topics": {want: members + "billing", change: func(c *comparison) {
+			c.of.Exclude = []string{"other"}
+			for number := range int32(100) {
+				c.positions[position{group: "billing", TopicPartition: client.TopicPartition{Topic: "other", Partition: number}}] = 1
+			}
+			c.addGroup("billing", "Stable")
+		}},
 		"a member that reads only an excluded topic": {change: func(c *comparison) {
 			c.of.Exclude = []string{"orders"}
 			delete(c.topics, "orders")

@@ -1,9 +1,12 @@
 package standby
 
 import (
+	"context"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"barnabas/client"
 	"barnabas/internal/backup/journal"
@@ -79,4 +82,55 @@ func TestAPointThatIsNoCutDoesNotCountAsComplete(t *testing.T) {
 	if status := p.followWithStatus(); !status.CompleteUpTo.IsZero() || status.Applied.Number != 1 {
 		t.Errorf("the status is %+v", status)
 	}
+}
+
+func TestAWriterGoesOnAfterAnErrorUnlessItMustStop(t *testing.T) {
+	t.Parallel()
+	p := startPair(t)
+	p.backUp()
+	for result, want := range map[error]int{nil: 1, errPromoted: 1, errNotWriter: 1, errors.New("the store is down"): 2} {
+		runs := 0
+		work := func(context.Context, *session) error {
+			runs++
+			return result
+		}
+		err := New(p.options).asWriter(t.Context(), work, func(context.Context, error) bool { return runs < 2 })
+		if !errors.Is(err, result) || runs != want {
+			t.Errorf("work that returns %v has run %d times, and ended with %v", result, runs, err)
+		}
+	}
+}
+
+func TestANewSessionLooksAtTheStandbyAlthoughThePointIsApplied(t *testing.T) {
+	t.Parallel()
+	p := startPair(t)
+	p.appendBatches(p.source.CreateTopic("orders", 1)[0], 1)
+	p.backUp()
+	f := New(p.options)
+	check(t, f.Once(t.Context()))
+	check(t, p.options.Cluster.Admin.DeleteTopics(t.Context(), "orders"))
+	p.awaitBroker()
+	check(t, f.Once(t.Context()))
+	if imported := f.Status().ImportedBytes; p.heldEnd("orders") != 2 {
+		t.Errorf("the topic is not loaded again; %d bytes were imported", imported)
+	}
+}
+
+func TestARunningFollowerOutlastsAnOutageAndEndsWithThePromotion(t *testing.T) {
+	t.Parallel()
+	p := startPair(t)
+	p.options.Interval = 10 * time.Millisecond
+	p.appendBatches(p.source.CreateTopic("orders", 1)[0], 1)
+	f := New(p.options)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	ended := make(chan error, 1)
+	go func() { ended <- f.Run(ctx) }()
+	testwait.Until(t, "the failure without a backup", func() bool { return f.Status().Err != nil })
+	p.backUp()
+	testwait.Until(t, "the first point", func() bool { return f.Status().Applied.Number == 1 })
+	must(Promote(t.Context(), p.promotionOptions(Selection{})))
+	testwait.Until(t, "the follower to notice the promotion", func() bool { return f.Status().Phase == Promoted })
+	cancel()
+	check(t, testwait.Receive(t, "the end of the follower", ended))
 }

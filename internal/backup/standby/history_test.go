@@ -1,8 +1,10 @@
 package standby
 
 import (
+	"reflect"
 	"testing"
 
+	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/protocol/kafka"
 )
@@ -50,5 +52,32 @@ func TestAPartitionReadsAReplacedCopyUntilItHasPassedTheRenewal(t *testing.T) {
 		if got := p.readsReplacedCopy(state.Partition{Extents: c.saved}); got != c.want {
 			t.Errorf("%s: got %t", c.name, got)
 		}
+	}
+}
+
+func TestRenewedCopiesAreAdoptedOnlyWhenTheyAreNotNeeded(t *testing.T) {
+	t.Parallel()
+	p := startPair(t)
+	p.backUp()
+	p.followWithStatus()
+	first := []state.Extent{{Copy: 1}}
+	renewed := []state.Extent{{Copy: 2}, {Copy: 1, From: 8}}
+	point := state.Point{State: state.New()}
+	point.Topics[ordersID] = state.Topic{Partitions: 3, Kind: state.Copied}
+	orders := &topic{Topic: inspect.Topic{Name: "orders", ID: kafka.UUID{8}}, source: ordersID,
+		partitions: []*partition{{next: 7}, {next: 8}, {next: 8, awaitsReload: true}}}
+	for number, part := range orders.partitions {
+		part.name.Partition = int32(number)
+		part.source = state.PartitionID{Topic: ordersID, Partition: int32(number)}
+		part.extents = first
+		point.Partitions[part.source] = state.Partition{Extents: renewed}
+	}
+	// A promotion recognizes a released topic by its saved id, so a topic without records is saved too.
+	empty := &topic{Topic: inspect.Topic{Name: "empty", ID: kafka.UUID{9}}, source: auditID}
+	r := &round{session: p.openSession(), point: point, current: []*topic{orders, empty}}
+	check(t, r.adoptRenewedCopies(t.Context()))
+	want := map[int32][]state.Extent{0: first, 1: renewed, 2: first}
+	if saved := r.saved.topics; !reflect.DeepEqual(saved["orders"].Extents, want) || saved["empty"].ID != state.ID(empty.ID) {
+		t.Errorf("the saved topics are %v", saved)
 	}
 }

@@ -217,7 +217,7 @@ func newPromotion(ctx context.Context, o PromotionOptions, saved *savedState) (p
 	// A planned promotion adds no margin, and appends nothing that a later point could contradict. If it was
 	// interrupted before it released a topic, it therefore starts over with the newest point. Continuing with its
 	// old point would lose what the source has accepted since the interruption.
-	if p.continues && p.record.Planned && !p.hasReleasedAny() {
+	if p.record.Planned && !p.hasReleasedAny() {
 		p.continues = false
 	}
 	if p.continues {

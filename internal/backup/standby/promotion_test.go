@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/backup/restore"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/protocol/kafka"
 )
@@ -298,6 +299,50 @@ func TestAPromotionsRestoreTakesOverOnlyFollowedTopics(t *testing.T) {
 		topics := p.restoreOptions(part{Exclude: []string{"excluded"}}, point).Promotion.Topics
 		if _, hasHeld := topics["held"]; !hasHeld || len(topics) != want {
 			t.Errorf("continues is %t, and it takes over %v", continues, topics)
+		}
+	}
+}
+
+func TestAPromotionOfTheClusterLeavesOutTheSourcesOwnStandbyState(t *testing.T) {
+	p := &promotion{saved: newSavedState(), newest: state.Point{State: state.New()}}
+	p.newest.Topics[state.ID{1}] = state.Topic{Name: "orders", Kind: state.Copied}
+	p.newest.Topics[state.ID{2}] = state.Topic{Name: kafka.StandbyStateTopic, Kind: state.Copied}
+	p.newest.Topics[state.ID{3}] = state.Topic{Name: kafka.ConsumerOffsetsTopic, Kind: state.Followed}
+	check(t, p.chooseParts())
+	if got := p.record.Parts[0].Exclude; len(got) != 1 || got[0] != kafka.StandbyStateTopic {
+		t.Errorf("it leaves out %q", got)
+	}
+}
+
+func TestAnExpiredPointBlocksAPromotionOnlyWhileItsTopicsAreHeld(t *testing.T) {
+	p := &promotion{topics: map[string]*topic{"held": {followed: true}, "open": {}}}
+	report := p.newReport()
+	p.describeExpiredPart(report, part{Topics: []string{"open"}})
+	wantText(t, "losses", report.Losses, "has expired")
+	wantText(t, "problems", report.Problems, "")
+	p.describeExpiredPart(report, part{})
+	wantText(t, "problems", report.Problems, "cannot be finished: held.")
+}
+
+func TestTheWindowOfLossIsStatedAfterADisaster(t *testing.T) {
+	for name, c := range map[string]struct {
+		planned, deleted, continues bool
+		standbyPoint                int64
+		warnings                    int
+	}{
+		"a disaster":                   {standbyPoint: 2, warnings: 1},
+		"a planned promotion":          {planned: true},
+		"deleted topics":               {deleted: true},
+		"a store that is behind":       {standbyPoint: 3, warnings: 2},
+		"a continued, older promotion": {standbyPoint: 3, continues: true, warnings: 1},
+	} {
+		p := &promotion{saved: newSavedState(), record: savedPromotion{Planned: c.planned}, continues: c.continues}
+		p.Deleted = c.deleted
+		p.saved.standby.Point = c.standbyPoint
+		report := p.newReport()
+		p.describeWindow(report, &restore.Plan{Generation: 2})
+		if len(report.Warnings) != c.warnings {
+			t.Errorf("%s: the warnings are %q", name, report.Warnings)
 		}
 	}
 }

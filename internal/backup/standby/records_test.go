@@ -1,11 +1,16 @@
 package standby
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"barnabas/internal/backup/state"
+	"barnabas/internal/objectstore"
+	"barnabas/internal/objectstore/memstore"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
 )
@@ -113,7 +118,10 @@ func TestAPartitionIsContinuedEmptiedOrLeftAsItIs(t *testing.T) {
 
 func TestUnparsableBatchesAreLeftForTheImporterToRefuse(t *testing.T) {
 	empty := record.AppendEmpty(nil, 0, 9, 0)
-	for _, batches := range [][]byte{empty[:10], slices.Concat(empty, empty[:record.HeaderSize-1])} {
+	builder := record.NewBuilder(record.BatchOptions{})
+	builder.Append(record.Record{Value: []byte("v")})
+	whole := must(builder.Build())
+	for _, batches := range [][]byte{slices.Concat(empty, empty[:10]), whole[:len(whole)-1]} {
 		if kept, _ := upToLastRecord(batches); len(kept) != len(batches) {
 			t.Errorf("%d of %d bytes are kept", len(kept), len(batches))
 		}
@@ -144,5 +152,89 @@ func TestASessionAppliesAPointAgainAfterAFailure(t *testing.T) {
 	apply()
 	if got := fmt.Sprint(ends); got != "[4 4 6]" || len(f.Status().Failures) > 0 {
 		t.Errorf("the ends were %s, and the status is %+v", got, f.Status())
+	}
+}
+
+// The copy from which a partition would continue can have expired. That fails the read of all partitions.
+func TestOnlyThePartitionThatLacksItsSavedCopyIsLoadedAgain(t *testing.T) {
+	t.Parallel()
+	p := startPair(t)
+	expired := p.source.CreateTopic("expired", 1)[0]
+	intact := p.source.CreateTopic("intact", 1)[0]
+	p.appendBatches(expired, 1)
+	p.appendBatches(intact, 1)
+	p.backUp()
+	p.followWithStatus()
+	for _, id := range []state.PartitionID{expired, intact} {
+		p.appendBatches(id, 2)
+		p.source.Recopy(id, 10)
+	}
+	p.backUp()
+	s := p.openSession()
+	saved := s.saved.topics["expired"].Extents
+	saved[0] = []state.Extent{{Copy: 99}, {Copy: saved[0][0].Copy, From: 6}}
+	f := New(p.options)
+	check(t, f.applyNewest(t.Context(), s))
+	if got := fmt.Sprint(f.Status().Reloads, p.heldEnd("expired"), p.heldEnd("intact")); got != "1 6 6" {
+		t.Errorf("the reloads and the ends are %s", got)
+	}
+}
+
+func TestAFailingStoreEmptiesNothingAndCompletesNothing(t *testing.T) {
+	t.Parallel()
+	p := startPair(t)
+	id := p.source.CreateTopic("orders", 1)[0]
+	p.appendBatches(id, 1)
+	p.backUp()
+	complete := p.followWithStatus().CompleteUpTo
+	p.appendBatches(id, 2)
+	p.source.Recopy(id, 10)
+	p.backUp()
+	p.store.Inject(func(_ context.Context, r memstore.Request) (f memstore.Fault) {
+		if strings.Contains(r.Key, "/packs/") {
+			f.Err = objectstore.ErrDenied
+		}
+		return f
+	})
+	if err := p.follow(); !errors.Is(err, objectstore.ErrDenied) {
+		t.Errorf("the follower has returned %v", err)
+	}
+	if saved := p.openSession().saved.standby; !saved.CompleteUpTo.Equal(complete) || p.heldEnd("orders") != 2 {
+		t.Errorf("the standby has %+v, and ends at %d", saved, p.heldEnd("orders"))
+	}
+}
+
+func TestAPartitionThatWaitsToBeLoadedAgainIsNotChanged(t *testing.T) {
+	t.Parallel()
+	p := startPair(t)
+	id := p.source.CreateTopic("orders", 1)[0]
+	p.appendBatches(id, 2)
+	p.backUp()
+	p.followWithStatus()
+	p.source.Truncate(id, 2)
+	p.appendBatches(id, 3)
+	p.source.HoldBack(id, 1)
+	p.source.DeleteRecords(id, 2)
+	p.backUp()
+	p.followWithStatus()
+	p.release("orders")
+	if got := p.values("orders"); got != "0 of copy 1, 2 of copy 1" {
+		t.Errorf("the topic has %s", got)
+	}
+}
+
+func TestTheLogStartFollowsThePoint(t *testing.T) {
+	t.Parallel()
+	p := startPair(t)
+	id := p.source.CreateTopic("orders", 1)[0]
+	p.appendBatches(id, 2)
+	p.backUp()
+	p.followWithStatus()
+	p.source.DeleteRecords(id, 2)
+	p.backUp()
+	p.followWithStatus()
+	p.release("orders")
+	if got := p.values("orders"); got != "2 of copy 1" {
+		t.Errorf("the topic has %s", got)
 	}
 }

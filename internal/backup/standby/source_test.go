@@ -183,3 +183,25 @@ func TestAPromotionThatIsGivenUpRemovesOnlyItsOwnDenials(t *testing.T) {
 		}
 	}
 }
+
+func TestAPromotionOfTheClusterReportsWhatEarlierOnesLack(t *testing.T) {
+	t.Parallel()
+	m := startMove(t)
+	orders := Selection{Topics: []string{"orders"}}
+	must(Promote(t.Context(), m.promotionOptions(orders)))
+	losses := func(s Selection) []string {
+		e := m.newExecution(s)
+		report := e.newReport()
+		e.compareEarlierPromotions(t.Context(), report)
+		return report.Losses
+	}
+	wantText(t, "without a change", losses(Selection{}), "")
+	m.write("orders")
+	m.commit(1)
+	wantText(t, "records", losses(Selection{}), "the standby lacks them: orders")
+	wantText(t, "groups", losses(Selection{}), "can repeat that on the standby: billing")
+	wantText(t, "a promotion of other topics", losses(Selection{Topics: []string{"audit"}}), "")
+	repeated := m.promotionOptions(orders)
+	repeated.Source = m.from
+	wantText(t, "the plan of the finished promotion", must(PlanPromotion(t.Context(), repeated)).Losses, "the standby lacks them: orders")
+}
