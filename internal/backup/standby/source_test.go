@@ -13,6 +13,7 @@ import (
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/objectstore/memstore"
+	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/remotelog/bucket"
 	"barnabas/kafkatest"
 )
@@ -204,4 +205,12 @@ func TestAPromotionOfTheClusterReportsWhatEarlierOnesLack(t *testing.T) {
 	repeated := m.promotionOptions(orders)
 	repeated.Source = m.from
 	wantText(t, "the plan of the finished promotion", must(PlanPromotion(t.Context(), repeated)).Losses, "the standby lacks them: orders")
+}
+
+func TestOnlyTheTopicsOfClientsAreCompared(t *testing.T) {
+	for _, name := range []string{"orders", kafka.ConsumerOffsetsTopic, kafka.RemoteLogMetadataTopic, kafka.StandbyStateTopic} {
+		if got := isClientTopic(name); got != (name == "orders") {
+			t.Errorf("%s: got %t", name, got)
+		}
+	}
 }

@@ -108,3 +108,23 @@ func TestOnlyKeysThatDifferAreChanged(t *testing.T) {
 		t.Errorf("the changes are %+v", changes)
 	}
 }
+
+func TestATopicGrowsAndARefusedOneDoesNotStopIt(t *testing.T) {
+	t.Parallel()
+	p := startPair(t)
+	id := p.source.CreateTopic("orders", 2)[0].Topic
+	whole := p.source.Other.Topics[id]
+	smaller := whole
+	smaller.Partitions = 1
+	p.source.Other.Topics[id] = smaller
+	p.backUp()
+	p.followWithStatus()
+	p.source.Other.Topics[id] = whole
+	p.source.CreateTopic("no topic may have this name", 1)
+	p.backUp()
+	status := p.followWithStatus()
+	wantText(t, "failures", status.Failures, "because the standby refuses it")
+	if status.Topics != 1 || status.Partitions != 2 {
+		t.Errorf("the status is %+v", status)
+	}
+}
