@@ -104,7 +104,13 @@ func TestABackupContinuesAJournalOfTieredPoints(t *testing.T) {
 	if len(whole.Lacks) > 0 || len(whole.Notes) > 0 || len(whole.Segments) > 0 || len(whole.Deleted) > 0 || len(whole.Lost) > 0 {
 		t.Errorf("the first point of the backup is %+v with %+v", whole.Header, whole.State)
 	}
-	runOffline(t, "verify-backup --read-data --from "+old.config, 0, "2 restore points", "The backup is intact")
+	// The upkeep keeps the newest ten points in any case.
+	old.createKnown("busy", 1)
+	for range 10 {
+		old.write("busy", "a")
+		old.copyAll()
+	}
+	runOffline(t, "verify-backup --read-data --from "+old.config, 0, "12 restore points", "The backup is intact")
 
 	plain := startPlainSite(t)
 	plain.restore(old, "--execute", 0)
