@@ -3,6 +3,8 @@ package standby
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -294,10 +296,10 @@ func TestAPromotionsRestoreTakesOverOnlyFollowedTopics(t *testing.T) {
 	for i, name := range []string{"held", "excluded", "released", "own", "absent"} {
 		point.Topics[state.ID{byte(i)}] = state.Topic{Name: name}
 	}
-	for continues, want := range map[bool]int{false: 1, true: 2} {
+	for continues, want := range map[bool]string{false: "[held]", true: "[held released]"} {
 		p.continues = continues
 		topics := p.restoreOptions(part{Exclude: []string{"excluded"}}, point).Promotion.Topics
-		if _, hasHeld := topics["held"]; !hasHeld || len(topics) != want {
+		if fmt.Sprint(slices.Sorted(maps.Keys(topics))) != want {
 			t.Errorf("continues is %t, and it takes over %v", continues, topics)
 		}
 	}
@@ -343,6 +345,37 @@ func TestTheWindowOfLossIsStatedAfterADisaster(t *testing.T) {
 		p.describeWindow(report, &restore.Plan{Generation: 2})
 		if len(report.Warnings) != c.warnings {
 			t.Errorf("%s: the warnings are %q", name, report.Warnings)
+		}
+	}
+}
+
+func TestTheFollowerGoesOnAfterAPromotionOfDeletedTopics(t *testing.T) {
+	t.Parallel()
+	p := startWithTopics(t)
+	must(Promote(t.Context(), p.promotionOptions(Selection{Deleted: true})))
+	if status := p.followWithStatus(); status.Phase != Following || p.heldEnd("orders") != 4 {
+		t.Errorf("the follower has %+v", status)
+	}
+}
+
+func TestAPromotionFromADamagedBackupReportsItsLoss(t *testing.T) {
+	t.Parallel()
+	for object, loss := range map[string]string{"/entries/": "cannot be read", "/packs/": "orders"} {
+		p := startWithTopics(t)
+		before := p.store.Keys()
+		id, _, _ := p.source.Other.TopicNamed("orders")
+		p.appendBatches(state.PartitionID{Topic: id}, 1)
+		p.backUp()
+		for _, key := range p.store.Keys() {
+			if data, _ := p.store.Object(key); strings.Contains(key, object) && !slices.Contains(before, key) {
+				p.store.Set(key, make([]byte, len(data)))
+			}
+		}
+		o := p.promotionOptions(Selection{})
+		o.AllowGaps = true
+		wantText(t, object, must(Promote(t.Context(), o)).Losses, loss)
+		if got := p.values("orders"); got != "0 of copy 1, 2 of copy 1" {
+			t.Errorf("%s: the topic has %s", object, got)
 		}
 	}
 }
