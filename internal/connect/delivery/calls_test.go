@@ -3,6 +3,7 @@ package delivery
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -179,6 +180,50 @@ func TestWithALimitOfZeroOnlyLikelyOutagesFormARun(t *testing.T) {
 		r.joinRun(r.hold("t", "a=1", &connect.Refusal{Cause: cause}))
 		if got := r.runLength("t"); got != want {
 			t.Errorf("%v: the run has %d records", cause, got)
+		}
+	}
+}
+
+// The second record waits for the first because of its key in Kafka, and the third shares its key in the target.
+func TestARecordWithoutRetriesIsNotOvertakenWhileItWaitsForAnother(t *testing.T) {
+	r := newRig(t, refuseBad)
+	r.target.Key = func(record *connect.Record) string { return targetKey(record.Value.Text()) }
+	r.hold("t", "a=x:1", refusalWith(1)).due = r.now.Add(time.Second)
+	r.hold("t", "a=y:2", refusalWith(0))
+	r.hold("t", "b=y:3", nil)
+	r.must(r.putOnce(nil))
+	r.want("attempts", r.attempts, "")
+}
+
+func TestTheRefusalOfANamedRecordDoesNotApplyToTheRecordsAfterIt(t *testing.T) {
+	records := newRig(t, refuseBad).records("a=bad b=1")
+	var s search
+	s.split(records, &connect.Refusal{Record: &records[0], Certain: true})
+	if s.knownRefusal(records) != nil || s.knownRefusal(records[:1]) == nil {
+		t.Error("the refusal is not known for exactly the named record")
+	}
+}
+
+// retryCounter is a host that notes for each failed retry whether the record is stalled.
+type retryCounter struct {
+	*rig
+	stalled []bool
+}
+
+func (c *retryCounter) CountRetry(_ *connect.Record, _ error, stalled bool) {
+	c.stalled = append(c.stalled, stalled)
+}
+
+func TestARetryIsStalledWhileItsRecordNeedsALaterWrite(t *testing.T) {
+	for isByContent, want := range map[bool][]bool{false: {true, false}, true: {false, false}} {
+		r := newContentRig(t, true)
+		r.template = connect.Refusal{Retries: 5, ByContent: isByContent}
+		host := &retryCounter{rig: r}
+		r.Host = host
+		r.deliver(1, "a=bad")
+		r.deliver(2, "b=1")
+		if !slices.Equal(host.stalled, want) {
+			t.Errorf("by content: %t: the retries are stalled: %v", isByContent, host.stalled)
 		}
 	}
 }
