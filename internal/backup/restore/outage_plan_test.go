@@ -320,3 +320,24 @@ func TestACutAddsATransactionThatHasCommittedBelowTheEndOfTheBase(t *testing.T) 
 		t.Errorf("the partition is %+v", cut.result())
 	}
 }
+
+func TestACutThatHasEndedAtADamagedObjectIsUnfinished(t *testing.T) {
+	o := &outage{at: second(1500), base: noPoint(), later: noPoint(), damageErr: errStore}
+	o.later.Began = second(2000)
+	if !o.isUnfinished() {
+		t.Error("a later restore to that time cannot differ")
+	}
+}
+
+func TestATopicThatACutAddsGetsOnlyTheACLsThatTheBaseLacks(t *testing.T) {
+	for _, unknown := range []bool{false, true} {
+		p, _ := newOrdersPlan()
+		p.point.Access = state.Access{ACLsUnknown: unknown, ACLs: []state.ACL{state.ACL(wildcardACL)}}
+		later := noPoint()
+		later.Access.ACLs = p.point.Access.ACLs
+		p.addCreatedTopic(p.point, &outageTopic{id: state.ID{2}, source: later, later: state.Topic{Name: "users"}})
+		if got := p.point.Access; got.ACLsUnknown != unknown || len(got.ACLs) != 1 {
+			t.Errorf("the access is %+v", got)
+		}
+	}
+}

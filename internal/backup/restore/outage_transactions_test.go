@@ -13,7 +13,8 @@ import (
 )
 
 // play adds batches of one producer to a log. A batch is a letter and a second: r is a plain record, t a record of a
-// transaction, and c and a are its commit and abort markers. A capital letter has the next producer epoch.
+// transaction, and c and a are its commit and abort markers. A capital letter has the next producer epoch. i is no
+// batch, but a transaction that the base point includes without its marker.
 func (l *outageLog) play(batches string) {
 	producer := record.Producer{ID: 1}
 	for batch := range strings.FieldsSeq(batches) {
@@ -23,6 +24,9 @@ func (l *outageLog) play(batches string) {
 			producer.Epoch++
 		}
 		switch kind := strings.ToLower(batch[:1]); kind {
+		case "i":
+			l.cut.saved.Transactions = []state.Transaction{{Producer: producer.ID, Included: true}}
+			l.cut.resumeTransactions()
 		case "r":
 			l.add(record.BatchOptions{}, record.Record{Timestamp: seconds * 1000})
 		case "t":
@@ -69,6 +73,7 @@ func TestACutHasTheTransactionsThatCommittedUpToItsTime(t *testing.T) {
 		"committed, but left out of the base": {saved: []state.Transaction{{Producer: 1, Committed: true}}, want: "end 1, new"},
 		"in the base":                         {saved: []state.Transaction{{Producer: 1, Committed: true, Included: true}}, batches: "t1100 r1200", want: "end 3, without 1"},
 		"in the base without its marker":      {saved: []state.Transaction{{Producer: 1, Included: true}}, want: "end 1"},
+		"in the base, with more records":      {saved: []state.Transaction{{Producer: 1, Included: true}}, batches: "t1100 r1200", want: "end 3"},
 		"in the base, with its marker":        {saved: []state.Transaction{{Producer: 1, Included: true}}, batches: "c1200", want: "end 2"},
 		"in the base, with the marker before": {saved: []state.Transaction{{Producer: 1, Included: true}}, batches: "c1200 t1300 r1400", want: "end 4, without 2"},
 	} {
@@ -88,15 +93,17 @@ func TestATransactionWithMarkersOnBothSidesOfTheTimeIsLeftOutOrReported(t *testi
 		want         string
 		uncertain    int
 	}{
-		"version 2":                         {first: "t1400 C1499", other: "t1400 C1501", want: "end 2, without 0"},
-		"version 2, with a late record":     {first: "t1400 C1499", other: "t1500 C1501", want: "end 2, without 0"},
-		"version 2, the next transaction":   {first: "t1400 C1499", other: "T1400 C1501", want: "end 2, new"},
-		"version 1":                         {first: "t1400 c1499", other: "t1400 c1501", want: "end 2, new", uncertain: 1},
-		"version 1, an aborted one":         {first: "t1400 c1499", other: "t1400 a1501 c1502", want: "end 2, new"},
-		"version 1, begun after the marker": {first: "t1400 c1450", other: "t1460 c1501", want: "end 2, new"},
-		"version 1, behind the marker":      {first: "t1400 c1450", other: "t1400 c1450 t1450 c1501", want: "end 2, new"},
-		"version 1, behind an older marker": {first: "t1400 c1450", other: "t1300 c1350 t1400 c1501", want: "end 2, new", uncertain: 1},
-		"other partitions may be missing":   {first: "t1100 C1200 t1300 C1400", unfinished: true, want: "end 4, without 0"},
+		"version 2":                           {first: "t1400 C1499", other: "t1400 C1501", want: "end 2, without 0"},
+		"version 2, with a late record":       {first: "t1400 C1499", other: "t1500 C1501", want: "end 2, without 0"},
+		"version 2, the next transaction":     {first: "t1400 C1499", other: "T1400 C1501", want: "end 2, new"},
+		"version 1":                           {first: "t1400 c1499", other: "t1400 c1501", want: "end 2, new", uncertain: 1},
+		"version 1, an aborted one":           {first: "t1400 c1499", other: "t1400 a1501 c1502", want: "end 2, new"},
+		"version 1, begun after the marker":   {first: "t1400 c1450", other: "t1460 c1501", want: "end 2, new"},
+		"version 1, behind the marker":        {first: "t1400 c1450", other: "t1400 c1450 t1450 c1501", want: "end 2, new"},
+		"version 1, behind an older marker":   {first: "t1400 c1450", other: "t1300 c1350 t1400 c1501", want: "end 2, new", uncertain: 1},
+		"a part that the base point has":      {first: "t1400 C1499", other: "i0", want: "end 2, new"},
+		"the same, and others may be missing": {first: "i0 c1100 t1200 c1300", unfinished: true, want: "end 3, without 1"},
+		"other partitions may be missing":     {first: "t1100 C1200 t1300 C1400", unfinished: true, want: "end 4, without 0"},
 	} {
 		first := newOutageLog(t)
 		first.play(c.first)

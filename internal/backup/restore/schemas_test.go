@@ -56,6 +56,9 @@ func TestNoSchemaIDThatTheBackupKnowsIsIssuedAgain(t *testing.T) {
 			p := choose(t, b.newPlan(c.options))
 			check(t, p.planCopiedRecords(t.Context()))
 			wantReport(t, p.findings, p.Notes, c.want...)
+			if lost := p.Topics[0].damage.offsets() > 0; lost != (int64(c.lostPack) == p.Generation) {
+				t.Errorf("the topic lacks %v", p.Topics[0].damage.lost)
+			}
 		})
 	}
 }

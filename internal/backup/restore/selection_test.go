@@ -170,3 +170,35 @@ func TestATargetThatSharesItsObjectsWithTheSourceIsRefused(t *testing.T) {
 	p.options.Target = bucket.New(s.store, bucket.Layout{Prefix: "new/"})
 	check(t, p.checkSeparate(t.Context()))
 }
+
+func TestSegmentsOfATopicThatThePointLacksAreRestoredOnlyIfNothingElseProtectsThem(t *testing.T) {
+	for name, c := range map[string]struct {
+		continuous bool
+		options    Options
+		want       int
+	}{
+		"a single point":      {want: 1},
+		"an excluded topic":   {options: Options{Exclude: []string{"t"}}},
+		"to a time":           {options: Options{At: second(101)}},
+		"a continuous backup": {continuous: true},
+	} {
+		b := newBackup(t)
+		p := b.newPlan(c.options)
+		p.point = noPoint()
+		p.point.Cluster.Chosen = c.continuous
+		(&source{t: t, bucket: p.options.Source}).upload(plain(), 0, 4)
+		if found, err := p.findSegments(t.Context(), nil); err != nil || len(found) != c.want {
+			t.Errorf("%s: %d topics are found: %v", name, len(found), err)
+		}
+	}
+}
+
+func TestOnlyTheEndOfATieredTopicShowsWhatHadBeenUploaded(t *testing.T) {
+	for kind, want := range map[state.Kind]kafka.Offset{state.Tiered: 100, state.Copied: 0} {
+		p, orders := newOrdersPlan()
+		orders.saved.Kind = kind
+		if got := p.newPartition(orders, 0).saved.End; got != want {
+			t.Errorf("a %s topic needs segments up to %d", kind, got)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package restore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"testing"
@@ -253,6 +254,15 @@ func TestARestoredGroupSkipsNoRecordOfALogThatWasTruncated(t *testing.T) {
 	check(t, err)
 	id := state.ID(orders.ID)
 	firstEpoch := []state.Epoch{{}}
+	p := &GroupPlan{options: Options{Cluster: c.Cluster}, logs: logsource.New(c.Cluster)}
+	check(t, p.readTarget(t.Context()))
+	last := state.Progress{LastSize: 1000}
+	lastRecord := []logsource.Range{{Partition: state.PartitionID{Topic: id}, From: 2, Until: 3, Bytes: last.LastSize}}
+	_, err = p.logs.Fetch(t.Context(), lastRecord, testwait.Limit, func(_ int, piece logsource.Piece) (bool, error) {
+		last.Last = state.Batch(piece.Last.Identity())
+		return false, nil
+	})
+	check(t, err)
 	for name, row := range map[string]struct {
 		atPoint state.Partition
 		saved   kafka.Offset
@@ -261,6 +271,7 @@ func TestARestoredGroupSkipsNoRecordOfALogThatWasTruncated(t *testing.T) {
 		"an intact log":               {atPoint: state.Partition{Wanted: 3, Epochs: firstEpoch}, saved: 2, want: 2},
 		"its epoch has ended earlier": {atPoint: state.Partition{Wanted: 9, Epochs: firstEpoch}, saved: 9, want: 3},
 		"it has not had the epoch":    {atPoint: state.Partition{Wanted: 3, Epochs: []state.Epoch{{Epoch: 4}}}, saved: 2},
+		"it has the last batch":       {atPoint: state.Partition{Wanted: 3, Progress: last}, saved: 2, want: 2},
 		"it has another last batch":   {atPoint: state.Partition{Wanted: 3, Progress: state.Progress{Last: state.Batch{Base: 2, End: 3, CRC: 1}, LastSize: 1000}}, saved: 2},
 		"no epoch, and it is as long": {atPoint: state.Partition{Wanted: 3}, saved: 2, want: 2},
 		"no epoch, and it is shorter": {atPoint: state.Partition{Wanted: 9}, saved: 2},
@@ -269,8 +280,6 @@ func TestARestoredGroupSkipsNoRecordOfALogThatWasTruncated(t *testing.T) {
 		g.point.Topics[id] = state.Topic{Name: "orders", Partitions: 1}
 		g.point.Partitions[state.PartitionID{Topic: id}] = row.atPoint
 		g.point.Positions[state.PositionKey{Group: g.ID, Topic: id}] = state.Position{Offset: row.saved}
-		p := &GroupPlan{options: Options{Cluster: c.Cluster}, logs: logsource.New(c.Cluster)}
-		check(t, p.readTarget(t.Context()))
 		check(t, p.planTopic(t.Context(), g, orders))
 		if got := g.Offsets[0].Restored; got != row.want {
 			t.Errorf("%s: the group gets %d, want %d", name, got, row.want)
@@ -298,5 +307,83 @@ func TestAGroupIsSetBackOnlyInATopicWhoseRestoreHasFinished(t *testing.T) {
 	c.wantOffsets(map[string]int64{"billing": 2})
 	if got := p.Groups[0].Configs; !maps.Equal(got, c.backup.Groups["billing"].Configs) {
 		t.Errorf("the group gets the settings %v", got)
+	}
+	testwait.Equal(t, "the settings that the group lacks", 0, func() int { return len(planGroup().Groups[0].Configs) })
+}
+
+func TestAPromotionReplacesThePositionsOfAnInterruptedOne(t *testing.T) {
+	t.Parallel()
+	c := newTarget(t)
+	c.backup.Positions[state.PositionKey{Group: "billing", Topic: c.orders}] = state.Position{Offset: 2}
+	c.backup.Positions[state.PositionKey{Group: "workers", Topic: c.orders, Share: true}] = state.Position{Offset: 2}
+	c.backup.commit(140)
+	c.interrupt(Options{})
+	c.commit("billing", client.At(1))
+	check(t, groupadmin.AlterShareOffsets(t.Context(), c.Conn, "workers", startOffsets{ordersInTarget: 1}))
+	c.restore(Options{Promotion: &Promotion{Topics: map[string]state.ID{"orders": c.orders}}})
+	c.wantOffsets(map[string]int64{"billing": 2})
+	if got, err := groupadmin.DescribeShareOffsets(t.Context(), c.Conn, "workers"); err != nil || len(got) != 1 || got[0].StartOffset != 2 {
+		t.Errorf("the share group has %+v: %v", got, err)
+	}
+}
+
+func TestARepeatedRestoreGivesOffsetsOnlyInACopy(t *testing.T) {
+	t.Parallel()
+	c := newTarget(t)
+	c.backup.Positions[state.PositionKey{Group: "billing", Topic: c.orders}] = state.Position{Offset: 2}
+	c.backup.commit(140)
+	for _, name := range []string{"orders", "copy"} {
+		c.restore(Options{Topics: []string{"orders"}, As: name, SkipOffsets: true, OffsetMargin: new(int64(10))})
+		c.restore(Options{Topics: []string{"orders"}, As: name, OffsetMargin: new(int64(10))})
+	}
+	got, err := c.Admin.ListConsumerGroupOffsets(t.Context(), "billing")
+	if err != nil || len(got) != 1 || got[client.TopicPartition{Topic: "copy"}].Offset != 2 {
+		t.Errorf("the group has the offsets %v: %v", got, err)
+	}
+}
+
+func TestATopicWithMoreGapsThanWereRecordedIsNotContinued(t *testing.T) {
+	t.Parallel()
+	c := newTarget(t)
+	c.interrupt(Options{})
+	orders, err := c.Topic(t.Context(), "orders")
+	check(t, err)
+	for joined, want := range map[bool][]string{false: nil, true: {"problem: more gaps than can be recorded"}} {
+		text, err := skippedRanges{ID: state.ID(orders.ID), Lost: []lostRange{{From: 1, To: 2}}, Joined: joined}.encode()
+		check(t, err)
+		c.commit(gapsGroup, client.OffsetAndMetadata{Metadata: string(text)})
+		wantReport(t, findings{Problems: c.plan(Options{}).Problems}, nil, want...)
+	}
+}
+
+func TestTheLogOfTheTargetIsComparedWithThePlan(t *testing.T) {
+	t.Parallel()
+	c := newTarget(t)
+	c.restore(Options{NewOffsets: true})
+	e := &execution{Plan: c.plan(Options{NewOffsets: true})}
+	id := state.ID(e.existing["orders"].ID)
+	e.point.Topics[id] = state.Topic{Name: "orders", Kind: state.Copied}
+	e.point.Partitions[state.PartitionID{Topic: id}] = state.Partition{End: 1}
+	for until, want := range map[int]int64{0: 2, 100: 0, 110: 1, 200: 2} {
+		if got := e.countUnseenOffsets(t.Context(), second(until)); got != want {
+			t.Errorf("up to second %d, the backup lacks %d offsets, want %d", until, got, want)
+		}
+	}
+
+	for end, served := range map[kafka.Offset]bool{3: true, 4: false} {
+		topic := &Topic{Name: "orders", Partitions: 1, progress: progress.Topic{Partitions: []progress.Extent{{LogStart: 1, End: end}}}}
+		if err := e.checkExtents(t.Context(), topic); (err == nil) != served {
+			t.Errorf("with segments up to %d: %v", end, err)
+		}
+	}
+	if got := c.ordersRange().Start; got != 1 {
+		t.Errorf("the log starts at %d", got)
+	}
+
+	for offset, want := range map[kafka.Offset]error{kafka.NoOffset: nil, 0: errOtherWriter} {
+		err := e.produce(t.Context(), "none", func(s *sender) error { return s.send(client.ProducerRecord{Topic: "orders"}, offset) })
+		if !errors.Is(err, want) {
+			t.Errorf("a record for the offset %d: %v", offset, err)
+		}
 	}
 }
