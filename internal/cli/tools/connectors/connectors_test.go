@@ -114,6 +114,8 @@ func TestLifeOfConnectors(t *testing.T) {
 	s.await("list", "source STOPPED none")
 	s.write("offsets.json", strings.Replace(strings.TrimPrefix(s.run("offsets a/b?c -o json"), "exit 0"), `"position": 8`, `"position": 4`, 1))
 	s.expect("offsets a/b?c --alter DIR/offsets.json", "exit 0", "altered")
+	s.write("comma.json", "{\n\"offsets\":[],\n}")
+	s.expect("offsets a/b?c --alter DIR/comma.json", "exit 1", "DIR/comma.json: ", "line 3")
 	s.expect("resume a/b?c", "exit 0")
 	s.await("offsets sink", `{"kafka_offset":3}`)
 	s.expect("pause sink", "exit 0")

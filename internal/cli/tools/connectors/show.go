@@ -185,8 +185,8 @@ func (c *call) changeOffsets(path string) error {
 		if err != nil {
 			return err
 		}
-		if !json.Valid(text) {
-			return fmt.Errorf("%s is not JSON", file)
+		if err := tool.DecodeJSONFile(text, new(json.RawMessage)); err != nil {
+			return fmt.Errorf("%s: %v", file, err)
 		}
 		method = "PATCH"
 		body = json.RawMessage(text)
