@@ -13,13 +13,15 @@ import (
 	"golang.org/x/exp/apidiff"
 )
 
-// opaqueType is the parameter of a client.Option. It has the fields of an internal type, but a user can neither
-// name it nor get a value of it.
-const opaqueType = "barnabas/client.settings"
+// opaqueType is a function that users only pass on. They can neither name the type of its parameter nor get a
+// value of it.
+const opaqueType = "barnabas/client.Option"
 
 var (
 	internalType = regexp.MustCompile(`[\w/]*\binternal(/\w+)*\.\w+`)
 	changedType  = regexp.MustCompile(`: changed from (.*) to (.*)$`)
+	// opaqueChange gives opaqueType another parameter that users cannot name.
+	opaqueChange = regexp.MustCompile(`^` + opaqueType + `: changed from func\(\*\w+\) to func\(\*([a-z]\w*|INTERNAL)\)$`)
 )
 
 // withoutInternalNames gives all types of internal packages one name, because users cannot write theirs.
@@ -34,7 +36,7 @@ func incompatibleChanges(released, current *types.Package) (changes []string) {
 		text := released.Path() + "." + strings.TrimSpace(change.Message)
 		m := changedType.FindStringSubmatch(text)
 		hasOnlyMoved := m != nil && internalType.MatchString(m[1]) && withoutInternalNames(m[1]) == withoutInternalNames(m[2])
-		if !change.Compatible && !hasOnlyMoved && !strings.HasPrefix(text, opaqueType+".") {
+		if !change.Compatible && !hasOnlyMoved && !opaqueChange.MatchString(withoutInternalNames(text)) {
 			changes = append(changes, text)
 		}
 	}
@@ -164,8 +166,8 @@ func TestOnlyWhatUsersCanReachIsCompared(t *testing.T) {
 			type Handle struct{ Size int }`
 		public = `package client
 			import "barnabas/internal/inner"
-			type Option func(*settings)
-			type settings inner.Settings
+			type Option func(*inner.Settings)
+			type settings struct{}
 			type RecordError = inner.Failure
 			type result struct{ Count int }
 			func Open(name string) (*inner.Handle, result)`
@@ -181,6 +183,8 @@ func TestOnlyWhatUsersCanReachIsCompared(t *testing.T) {
 		{old: "Unused bool", new: ""},
 		{old: "count int", new: "attempts int"},
 		{old: "Topic string;", new: "Topic string; Offset int64;"},
+		{old: "func(*inner.Settings)", new: "func(*settings)"},
+		{old: "func(*inner.Settings)", new: "func(*inner.Settings) error", want: "client.Option: changed"},
 		{old: "Topic string;", new: "", want: "client.RecordError.Topic string: removed"},
 		{old: "count int", new: "count int64", want: "client.RecordError.Retry func(int): removed"},
 		{old: "String()", new: "Text()", want: "client.RecordError.Stage.String func() string: removed"},
