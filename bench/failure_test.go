@@ -11,7 +11,7 @@ import (
 )
 
 func TestAFailedWorkloadLeavesTheServersLog(t *testing.T) {
-	s := &side{flags: flags{dir: t.TempDir()}, name: "A"}
+	s := &side{dir: t.TempDir(), name: "A"}
 	failing := workload{name: "w", run: func(s *side) (outcome, error) {
 		s.node = &kit.Node{ID: 2, Dir: t.TempDir()}
 		return outcome{}, errors.Join(errors.New("refused"), os.WriteFile(s.node.LogFile(), []byte("the reason"), 0o600))

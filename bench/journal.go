@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
+	"strings"
 	"sync"
 
 	"barnabas/bench/chart"
@@ -66,12 +67,13 @@ func (s storedOutcome) outcome() outcome {
 
 // setupOf names the builds, the size of the loads and the processors.
 func setupOf(both [2]*side) (string, error) {
-	setup := processors()
+	var setup strings.Builder
+	setup.WriteString(processors())
 	if both[1].quick {
-		setup += ", quick"
+		setup.WriteString(", quick")
 	}
 	for _, s := range both {
-		setup += ", " + s.name
+		setup.WriteString(", " + s.name)
 		build, ok := s.server.(*kit.Barnabas)
 		if !ok {
 			continue
@@ -84,9 +86,9 @@ func setupOf(both [2]*side) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		setup += fmt.Sprintf(" %.6x", sha256.Sum256(binary))
+		fmt.Fprintf(&setup, " %.6x", sha256.Sum256(binary))
 	}
-	return setup, nil
+	return setup.String(), nil
 }
 
 // openJournal reads the pairs of file, if it exists. It refuses those of another setup.

@@ -214,7 +214,7 @@ func attemptAllBrokers[T any](ctx context.Context, a *Admin, call func(context.C
 	var calls sync.WaitGroup
 	for i, b := range brokers {
 		calls.Go(func() {
-			items[i], errs[i] = call(ctx, brokerRoute{Node: Node{ID: b.NodeID, Host: b.Host, Port: b.Port}, admin: a})
+			items[i], errs[i] = call(ctx, brokerRoute{ID: b.NodeID, Host: b.Host, Port: b.Port, admin: a})
 			if errs[i] != nil {
 				errs[i] = &ResourceError{Resource: fmt.Sprint("broker ", b.NodeID), Err: errs[i]}
 			}

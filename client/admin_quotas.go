@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -16,15 +17,16 @@ type QuotaEntity map[string]*string
 
 // String is the Resource of a ResourceError about e.
 func (e QuotaEntity) String() string {
-	text := "quota entity"
+	var text strings.Builder
+	text.WriteString("quota entity")
 	for _, kind := range sorting.Keys(e) {
 		if name := e[kind]; name != nil {
-			text += fmt.Sprintf(" %s=%q", kind, *name)
+			fmt.Fprintf(&text, " %s=%q", kind, *name)
 		} else {
-			text += " " + kind + "=<default>"
+			text.WriteString(" " + kind + "=<default>")
 		}
 	}
-	return text
+	return text.String()
 }
 
 // ClientQuotas holds the quotas that are set for an entity.

@@ -45,7 +45,7 @@ func (o offline) learn(topicID byte, leader, epoch int32) {
 
 // deliver applies a fetch response with records of epoch 4 and then a marker of epoch 5 at offset 19.
 func (o offline) deliver(request partitionRequest, offsets ...int64) {
-	result := fetchResult{partitionRequest: request, fetchedRecords: fetchedRecords{next: 20, nextEpoch: 5}, end: 20, replica: -1}
+	result := fetchResult{partitionRequest: request, next: 20, nextEpoch: 5, end: 20, replica: -1}
 	for _, offset := range offsets {
 		result.records = append(result.records, &Record{Offset: offset, LeaderEpoch: 4})
 	}

@@ -73,7 +73,7 @@ func (m metricsAdapter) OnBrokerThrottle(broker kgo.BrokerMetadata, duration tim
 func (m metricsAdapter) OnProduceBatchWritten(_ kgo.BrokerMetadata, topic string, partition int32, b kgo.ProduceBatchMetrics) {
 	if m.hooks.Batch != nil {
 		m.hooks.Batch(BatchMetrics{
-			TopicPartition:  TopicPartition{Topic: topic, Partition: partition},
+			Topic: topic, Partition: partition,
 			Records:         b.NumRecords,
 			Bytes:           b.UncompressedBytes,
 			CompressedBytes: b.CompressedBytes,

@@ -87,11 +87,11 @@ func (r *ShareRecord) acknowledgeLocked(kind acknowledgeType) {
 	r.last = kind
 	r.unsettled++
 	r.session.enqueueLocked(acknowledgement{
-		sharePartition: sharePartition{topicID: r.topicID, partition: r.partition.Partition},
-		first:          r.offset,
-		last:           r.offset,
-		kind:           kind,
-		record:         r,
+		topicID: r.topicID, partition: r.partition.Partition,
+		first:  r.offset,
+		last:   r.offset,
+		kind:   kind,
+		record: r,
 	})
 }
 

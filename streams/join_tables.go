@@ -104,7 +104,7 @@ func (j *tableJoiner[K, L, R]) update(key K, headers []client.Header, l tableSid
 		HasRight: r.hasOld,
 	}
 	result := change[K, Pair[L, R]]{hasOld: j.joined(oldPair),
-		Record: Record[K, Pair[L, R]]{Key: key, NullValue: !j.joined(newPair), Headers: headers, Time: time.UnixMilli(max(l.timestamp, r.timestamp))}}
+		Key: key, NullValue: !j.joined(newPair), Headers: headers, Time: time.UnixMilli(max(l.timestamp, r.timestamp))}
 	// Kafka Streams repeats a deletion if the other side has the key.
 	if result.NullValue && !result.hasOld && !l.isPartner() && !r.isPartner() {
 		return

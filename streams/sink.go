@@ -88,9 +88,9 @@ func (s Stream[K, V]) Repartition(name string, key serde.Serde[K], value serde.S
 		errorAt(s.flow.node, "repartition %s: %d is not a number of partitions", name, partitions)
 	}
 	return Keyed[K, V]{
-		Stream: Stream[K, V]{flow: through(s.flow, NewTopic(name+"-repartition", key, value), partitions)},
-		key:    key,
-		value:  value,
+		flow:  through(s.flow, NewTopic(name+"-repartition", key, value), partitions),
+		key:   key,
+		value: value,
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 // From reads a topic as a stream. The topic must be partitioned by key as the Java producer
 // does it, if the stream is joined or aggregated without a repartition.
 func From[K, V any](b *Builder, topic Topic[K, V]) Keyed[K, V] {
-	return Keyed[K, V]{Stream: Stream[K, V]{flow: addSource(b.graph(), topic, false)}, key: topic.Key, value: topic.Value}
+	return Keyed[K, V]{flow: addSource(b.graph(), topic, false), key: topic.Key, value: topic.Value}
 }
 
 // StreamFrom is From for operators that take a Stream, such as SelectKey and Map. It equals From(b, topic).Stream.

@@ -93,7 +93,7 @@ func tableHandle(table *graph.Node, own *task.StoreSpec, versioned bool) storeHa
 
 // Store returns the table's store, for Query and for processors to read.
 func (tb GlobalTable[K, V]) Store() Store[K, V] {
-	return Store[K, V]{storeHandle: storeHandle{spec: tb.spec, ofTable: true}, key: tb.key, value: tb.value}
+	return Store[K, V]{spec: tb.spec, ofTable: true, key: tb.key, value: tb.value}
 }
 
 // In returns the task's partition of the store.

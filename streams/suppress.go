@@ -88,7 +88,7 @@ func suppress[K, V any](tb Table[K, V], s *suppression, windowEnd func(K) int64,
 			if e.value == nil && windowEnd != nil {
 				return
 			}
-			c := change[K, V]{Record: Record[K, V]{Key: keys.decodeStored(key), NullValue: e.value == nil, Time: time.UnixMilli(e.timestamp), Headers: e.headers}}
+			c := change[K, V]{Key: keys.decodeStored(key), NullValue: e.value == nil, Time: time.UnixMilli(e.timestamp), Headers: e.headers}
 			if !c.NullValue {
 				c.Value = values.decodeStored(e.value)
 			}

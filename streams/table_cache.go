@@ -116,8 +116,8 @@ func contains(t reflect.Type, kinds []reflect.Kind) bool {
 	case t.Kind() == reflect.Array:
 		return contains(t.Elem(), kinds)
 	case t.Kind() == reflect.Struct && t != reflect.TypeFor[time.Time]():
-		for i := range t.NumField() {
-			if contains(t.Field(i).Type, kinds) {
+		for field := range t.Fields() {
+			if contains(field.Type, kinds) {
 				return true
 			}
 		}

@@ -31,7 +31,7 @@ func Calendar(unit CalendarUnit, zone *time.Location, grace time.Duration) Windo
 // CalendarSerde is WindowedSerde for the keys of Calendar windows. The bytes are the same, but
 // decoding takes the end from the calendar.
 func CalendarSerde[K any](key serde.Serde[K], unit CalendarUnit, zone *time.Location) serde.Serde[Windowed[K]] {
-	return calendarSerde[K]{windowedSerde: windowedSerde[K]{key: key}, calendar: calendar{unit: unit, zone: zone}}
+	return calendarSerde[K]{key: key, calendar: calendar{unit: unit, zone: zone}}
 }
 
 type calendarSerde[K any] struct {
@@ -119,7 +119,7 @@ func aggregateCalendarWindows[K, A any](name string, w *windowing, groups []Grou
 	first := groups[0]
 	spec := segmentedSpec(first.node.Builder(), name, state.WindowSuffix, w.size+w.grace, options)
 	spec.Timestamped = true
-	var changelogKey serde.Serde[Windowed[K]] = calendarSerde[K]{windowedSerde: windowedSerde[K]{key: first.key, padding: 4}, calendar: w.calendar}
+	var changelogKey serde.Serde[Windowed[K]] = calendarSerde[K]{key: first.key, padding: 4, calendar: w.calendar}
 	table, open := newStoredTable(aggregationNode("aggregate-windows", groups), spec, changelogKey, first.serde)
 	table.key = CalendarSerde(first.key, w.calendar.unit, w.calendar.zone)
 	for i, g := range groups {

@@ -64,7 +64,7 @@ func newWindowStore[K, V any](name string, s WindowStore[K, V], retention time.D
 // WindowStoreOf returns the store of a result of AggregateWindows or CogroupWindows, for
 // QueryWindows.
 func WindowStoreOf[K, V any](tb Table[Windowed[K], V]) WindowStore[K, V] {
-	s := WindowStore[K, V]{storeHandle: storeHandle{spec: tb.own, ofTable: true}, value: tb.value}
+	s := WindowStore[K, V]{spec: tb.own, ofTable: true, value: tb.value}
 	if tb.own == nil || tb.own.Retention == 0 {
 		s.err = fmt.Errorf("the table of %s has no window store", tb.flow.node.Name())
 		return s

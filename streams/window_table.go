@@ -138,8 +138,8 @@ func (s *windowTable[K, A]) write(w storedWindow, aggregate A, present bool, log
 	s.storeKey = s.windows.appendSuffix(append(s.storeKey[:0], s.encodedKey...), w.start, w.end)
 	s.written = s.value.encodeOrNull(aggregate, !present)
 	s.store.Put(s.storeKey, s.written, loggedMs)
-	c := change[Windowed[K], A]{Record: Record[Windowed[K], A]{Value: aggregate, NullValue: !present, Time: time.UnixMilli(w.timestamp), Headers: s.headers,
-		Key: Windowed[K]{Key: s.recordKey, Start: time.UnixMilli(w.start), End: time.UnixMilli(w.end)}}}
+	c := change[Windowed[K], A]{Value: aggregate, NullValue: !present, Time: time.UnixMilli(w.timestamp), Headers: s.headers,
+		Key: Windowed[K]{Key: s.recordKey, Start: time.UnixMilli(w.start), End: time.UnixMilli(w.end)}}
 	if s.sendOld {
 		c.old, c.hasOld = s.decode(w.value)
 	}

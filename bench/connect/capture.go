@@ -63,7 +63,7 @@ func (e engine) newCapture(t *trial, s side, db *kit.Database, name string) (*ca
 		"key.converter": json, "key.converter.schemas.enable": schemas,
 		"value.converter": json, "value.converter.schemas.enable": schemas}
 	maps.Copy(config, e.config(name, db, t.broker))
-	return &capture{worker: w, out: out, add: (*checksum).addEvent, job: job{name: name, records: t.records, delivered: out.size, config: config}}, errors.Join(err1, err2)
+	return &capture{worker: w, out: out, add: (*checksum).addEvent, name: name, records: t.records, delivered: out.size, config: config}, errors.Join(err1, err2)
 }
 
 // addEvent adds what two connectors must agree on: the payload of the key, and before, after and

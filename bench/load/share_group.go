@@ -129,7 +129,7 @@ func (g *ShareGroup) join() (err error) {
 		if err != nil {
 			return err
 		}
-		m := &shareMember{consumer: consumer{c: c.c, answer: make([]byte, 0, 2<<20)}, group: g, id: rand.Text()}
+		m := &shareMember{c: c.c, answer: make([]byte, 0, 2<<20), group: g, id: rand.Text()}
 		g.members = append(g.members, m)
 	}
 	return poll(func() (bool, error) {

@@ -15,7 +15,7 @@ type platform struct {
 }
 
 func startPlatform(dir string) (*platform, error) {
-	p := &platform{Processes: launch.Processes{Binary: *binary, Dir: dir}}
+	p := &platform{Binary: *binary, Dir: dir}
 	ports, err := kit.FreePorts(4)
 	if err != nil {
 		return p, err

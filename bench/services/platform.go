@@ -24,7 +24,7 @@ type platform struct {
 
 // startPlatform starts the processes, and prints how long each takes and how much memory it idles in.
 func startPlatform(dir string) (*platform, error) {
-	p := &platform{Processes: launch.Processes{Binary: *binary, Dir: dir}}
+	p := &platform{Binary: *binary, Dir: dir}
 	ports, err := kit.FreePorts(6)
 	if err != nil {
 		return p, err

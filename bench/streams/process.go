@@ -78,17 +78,18 @@ func prepareSides(root string) (sides []side, err error) {
 		return nil, fmt.Errorf("javac: %w\n%s", err, out)
 	}
 	// Only the jars that an application needs, since a long class path slows the start.
-	classPath := root
+	var classPath strings.Builder
+	classPath.WriteString(root)
 	for _, name := range []string{"kafka-clients", "kafka-streams-4", "rocksdbjni", "slf4j-api", "jackson-core", "jackson-databind", "jackson-annotations", "zstd", "lz4", "snappy"} {
 		jars, err := filepath.Glob(filepath.Join(filepath.Dir(apache.ClassPath()), name+"*.jar"))
 		if err != nil {
 			return nil, err
 		}
 		for _, jar := range jars {
-			classPath += string(filepath.ListSeparator) + jar
+			classPath.WriteString(string(filepath.ListSeparator) + jar)
 		}
 	}
-	command := slices.Concat([]string{"java", "-Djava.io.tmpdir=" + root}, strings.Fields(*jvmFlags), []string{"-cp", classPath, "StreamsApp"})
+	command := slices.Concat([]string{"java", "-Djava.io.tmpdir=" + root}, strings.Fields(*jvmFlags), []string{"-cp", classPath.String(), "StreamsApp"})
 	return append(sides, side{name: "java", command: command}), nil
 }
 

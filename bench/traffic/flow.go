@@ -156,7 +156,7 @@ type pooled struct {
 func (f *Flow) send(h header) {
 	p, _ := f.records.Get().(*pooled)
 	if p == nil {
-		p = &pooled{Record: kgo.Record{Value: make([]byte, RecordBytes)}}
+		p = &pooled{Value: make([]byte, RecordBytes)}
 		p.done = func(_ *kgo.Record, err error) { f.acknowledged(p, err) }
 	}
 	p.Record = kgo.Record{Value: p.Value}

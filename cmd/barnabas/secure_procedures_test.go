@@ -255,7 +255,7 @@ func TestSecuredClusterFollowsTheManualUnderLoad(t *testing.T) {
 	out, err := tool(t, c.servers, "", fmt.Sprint("console-consumer --topic t --from-beginning --max-messages ", sent, c.admin))
 	must(t, err)
 	read := map[string]bool{}
-	for _, value := range strings.Fields(out) {
+	for value := range strings.FieldsSeq(out) {
 		read[value] = true
 	}
 	if sent == 0 || len(read) != sent {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -51,11 +52,11 @@ func (a *admin) readQuotas(ctx context.Context, s *settings) {
 	}
 	byEntity := map[string]state.Quota{}
 	for _, q := range quotas {
-		entity := ""
+		var entity strings.Builder
 		for _, kind := range sorting.Keys(q.Entity) {
-			entity += fmt.Sprintf("%s %t %q", kind, q.Entity[kind] != nil, ptr.Value(q.Entity[kind]))
+			fmt.Fprintf(&entity, "%s %t %q", kind, q.Entity[kind] != nil, ptr.Value(q.Entity[kind]))
 		}
-		byEntity[entity] = state.Quota{Entity: q.Entity, Values: q.Values}
+		byEntity[entity.String()] = state.Quota{Entity: q.Entity, Values: q.Values}
 	}
 	s.access.Quotas = nil
 	for _, entity := range sorting.Keys(byEntity) {

@@ -35,7 +35,7 @@ func (a *admin) committedOffsets(ctx context.Context) (r requestedPositions) {
 }
 
 func (r *requestedPositions) add(group string, p client.TopicPartition, position state.Position) {
-	r.commits = append(r.commits, state.Commit{CommitKey: state.CommitKey{Group: group, Topic: p.Topic, Partition: p.Partition}, Position: position})
+	r.commits = append(r.commits, state.Commit{Group: group, Topic: p.Topic, Partition: p.Partition, Position: position})
 }
 
 // readGroupConfigs reads the groups that have a configuration, whether or not they exist (KIP-1142).

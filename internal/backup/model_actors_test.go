@@ -69,12 +69,12 @@ func newWorld(seed uint64) *world {
 	out := w.create("out", 2)
 	changelog := w.create("changelog", 1, "cleanup.policy", "compact")
 	w.apps = []*app{
-		{name: "first", producer: producer{id: 1, version: 2}, input: in, output: w.create("audit", 1), more: []*modelTopic{mid, changelog}, positions: offsets[0]},
-		{name: "second", producer: producer{id: 2, version: 2}, input: mid, output: out, positions: offsets[1], purges: true},
-		{name: "old", producer: producer{id: 3, version: 1}, input: in, output: out, positions: offsets[2]},
+		{name: "first", id: 1, version: 2, input: in, output: w.create("audit", 1), more: []*modelTopic{mid, changelog}, positions: offsets[0]},
+		{name: "second", id: 2, version: 2, input: mid, output: out, positions: offsets[1], purges: true},
+		{name: "old", id: 3, version: 1, input: in, output: out, positions: offsets[2]},
 		{name: "plain", input: in, output: out, positions: offsets[2]},
 		{name: "connector", input: in, output: out, positions: connect},
-		{name: "old-connector", producer: producer{id: 4, version: 1}, input: in, output: out, positions: connect},
+		{name: "old-connector", id: 4, version: 1, input: in, output: out, positions: connect},
 	}
 	w.create("ledger", 3)
 	w.producers = []*producer{{id: 5, version: 2}, {id: 6, version: 2}, {id: 7, version: 1}, {id: undescribed, version: 1}}
@@ -82,9 +82,9 @@ func newWorld(seed uint64) *world {
 	relayed := w.create("relayed", 2)
 	w.apps[2].more = []*modelTopic{relayed}
 	w.apps = append(w.apps,
-		&app{name: "old-after-old", producer: producer{id: 9, version: 1}, input: relayed, output: w.create("copy", 2), positions: offsets[1]},
-		&app{name: "after-old", producer: producer{id: 10, version: 2}, input: relayed, output: w.create("new-copy", 1), positions: offsets[0]},
-		&app{name: "old-after-new", producer: producer{id: 11, version: 1}, input: w.topics["audit"], output: w.create("old-copy", 1), positions: offsets[2]})
+		&app{name: "old-after-old", id: 9, version: 1, input: relayed, output: w.create("copy", 2), positions: offsets[1]},
+		&app{name: "after-old", id: 10, version: 2, input: relayed, output: w.create("new-copy", 1), positions: offsets[0]},
+		&app{name: "old-after-new", id: 11, version: 1, input: w.topics["audit"], output: w.create("old-copy", 1), positions: offsets[2]})
 	for _, a := range w.apps {
 		a.stored = map[*modelLog]kafka.Offset{}
 		a.read = map[*modelLog]kafka.Offset{}

@@ -538,7 +538,7 @@ func (c *modelCluster) shareOffsets(context.Context) requestedPositions { return
 func (c *modelCluster) positions(offsets map[state.CommitKey]kafka.Offset) (r requestedPositions) {
 	c.meanwhile()
 	for key, offset := range offsets {
-		r.commits = append(r.commits, state.Commit{CommitKey: key, Position: state.Position{Offset: offset}})
+		r.commits = append(r.commits, state.Commit{CommitKey: key, Offset: offset})
 	}
 	return r
 }

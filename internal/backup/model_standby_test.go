@@ -76,7 +76,7 @@ type standbyModel struct {
 func newStandbyModel(t *testing.T, seed int) *standbyModel {
 	w := newWorld(uint64(seed))
 	node := testnode.Start(t)
-	m := &standbyModel{model: model{site: newSite(t, w.modelCluster), world: w, seen: map[int64]contents{}},
+	m := &standbyModel{site: newSite(t, w.modelCluster), world: w, seen: map[int64]contents{},
 		choices: rand.New(rand.NewPCG(uint64(seed), 1)), target: connect(t, node), reference: connect(t, testnode.Start(t)),
 		followed: map[string]followedTopic{}, loads: map[state.PartitionID]*load{}, promoted: map[string]*topicContent{},
 		deletedRetention: []time.Duration{30 * time.Hour, 3 * DefaultInterval}[seed%2], aborter: producer{id: 97, version: 2}}

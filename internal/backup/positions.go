@@ -45,7 +45,7 @@ type requestedPositions struct {
 func (r *round) chooseFollowing() {
 	if r.offsetsTopic == nil && r.mayFollow() {
 		listed := r.listing.Topics[kafka.ConsumerOffsetsTopic]
-		r.offsetsTopic = &topic{id: state.ID(listed.ID), Topic: state.Topic{Name: listed.Name, Replicas: listed.Replicas, Kind: state.Followed}, deleteRetention: defaultDeleteRetention}
+		r.offsetsTopic = &topic{id: state.ID(listed.ID), Name: listed.Name, Replicas: listed.Replicas, Kind: state.Followed, deleteRetention: defaultDeleteRetention}
 		r.offsetsTopic.grow(listed.Partitions)
 		r.rereading = true
 		r.followErr = nil

@@ -41,7 +41,7 @@ func New(o Options) *Runner {
 	o.Retention = cmp.Or(o.Retention, DefaultRetention)
 	o.CheckInterval = cmp.Or(o.CheckInterval, DefaultCheckInterval)
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
-	return &Runner{environment: environment{
+	return &Runner{
 		Options:   o,
 		logs:      source.New(o.Cluster),
 		admin:     &admin{Cluster: o.Cluster, scope: o.Scope},
@@ -50,7 +50,7 @@ func New(o Options) *Runner {
 		now:       func() time.Time { return time.Now().UTC() },
 		sleep:     retry.Sleep,
 		minGrowth: minGrowth,
-	}}
+	}
 }
 
 // Once runs rounds until no backlog or recopy advances any more, and then the upkeep. Unlike Run it depends on no

@@ -248,7 +248,7 @@ func (r *round) addNewTopics(ctx context.Context, names []string) {
 }
 
 func (r *round) addTopic(listed inspect.Topic, config inspect.Config) {
-	t := &topic{id: state.ID(listed.ID), Topic: state.Topic{Name: listed.Name, Replicas: listed.Replicas}, deleteRetention: defaultDeleteRetention, describedAt: r.now()}
+	t := &topic{id: state.ID(listed.ID), Name: listed.Name, Replicas: listed.Replicas, deleteRetention: defaultDeleteRetention, describedAt: r.now()}
 	t.configure(config)
 	r.classify(t)
 	t.grow(listed.Partitions)

@@ -47,7 +47,7 @@ type securityCase struct {
 func (c securityCase) options(t *testing.T) Options {
 	t.Helper()
 	root := t.TempDir()
-	for _, file := range strings.Fields(c.files) {
+	for file := range strings.FieldsSeq(c.files) {
 		path, content, _ := strings.Cut(file, "=")
 		if err := os.MkdirAll(filepath.Dir(root+path), 0o755); err != nil {
 			t.Fatal(err)
@@ -57,7 +57,7 @@ func (c securityCase) options(t *testing.T) Options {
 		}
 	}
 	o := Options{Root: root, DefaultLogDir: root + "/data"}
-	for _, pair := range strings.Fields(c.environ) {
+	for pair := range strings.FieldsSeq(c.environ) {
 		o.Environ = append(o.Environ, strings.NewReplacer("ROOT", root, "~", " ").Replace(pair))
 	}
 	return o

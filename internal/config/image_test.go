@@ -43,7 +43,7 @@ func (b box) write(name, text string) {
 // mount writes the mount table. A point may have the prefix "anonymous:" or "tmpfs:".
 func (b box) mount(points string) {
 	table := "1 0 0:40 / / rw - overlay overlay rw\n"
-	for _, point := range strings.Fields("anonymous:/data " + points) {
+	for point := range strings.FieldsSeq("anonymous:/data " + points) {
 		source := "/var/lib/docker/volumes/app_kafka/_data"
 		kind := "ext4"
 		prefix, point, _ := strings.Cut(point, "/")
@@ -132,7 +132,7 @@ func TestLogDirectoriesOfOtherImages(t *testing.T) {
 	} {
 		b := newBox(t)
 		b.mount(c.mounts)
-		for _, dir := range strings.Fields(c.data) {
+		for dir := range strings.FieldsSeq(c.data) {
 			b.storeKafka(dir)
 		}
 		b.expect(c.environ, c.want)
@@ -172,7 +172,7 @@ func TestMountedFiles(t *testing.T) {
 		{"", "KAFKA_EXTRA_FLAGS=--override=a=b", "error: environment variable KAFKA_EXTRA_FLAGS"},
 	} {
 		b := newBox(t)
-		for _, name := range strings.Fields(c.files) {
+		for name := range strings.FieldsSeq(c.files) {
 			b.write(name, mountedFile)
 		}
 		b.expect(c.environ, c.want)

@@ -109,7 +109,7 @@ func TestTieringSettingsWithoutEffectAreNamed(t *testing.T) {
 
 func tieredOverrides(list string) map[string]string {
 	out := map[string]string{"remote.storage.enable": "true"}
-	for _, pair := range strings.Fields(list) {
+	for pair := range strings.FieldsSeq(list) {
 		key, value, _ := strings.Cut(pair, "=")
 		out[key] = value
 	}

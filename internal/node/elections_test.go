@@ -81,7 +81,7 @@ func TestAnUncleanElectionByConfigurationLosesOnlyTheUnreplicatedRecords(t *test
 	if leader := stale.partition("t").Leader; leader != kafka.NoBroker {
 		t.Fatalf("broker %d leads without unclean.leader.election.enable", leader)
 	}
-	change := []kadm.AlterConfig{{Name: "unclean.leader.election.enable", Value: kadm.StringPtr("true")}}
+	change := []kadm.AlterConfig{{Name: "unclean.leader.election.enable", Value: new("true")}}
 	if resp, err := stale.adminClient().AlterTopicConfigs(testwait.Context(t), change, "t"); err != nil || resp[0].Err != nil {
 		t.Fatalf("%+v, %v", resp, err)
 	}

@@ -9,8 +9,6 @@ import (
 
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/protocol/peer"
-
-	"github.com/twmb/franz-go/pkg/kadm"
 )
 
 // uplink is a node's connections to other nodes, which a test can cut.
@@ -63,7 +61,7 @@ func TestARunningBrokerThatFallsBehindCatchesUpFromASnapshot(t *testing.T) {
 	if resp, err := first.adminClient().DeleteTopics(testwait.Context(t), "deleted", "recreated"); err != nil || resp.Error() != nil {
 		t.Fatalf("%+v, %v", resp, err)
 	}
-	first.create("recreated", 2, map[string]*string{"retention.ms": kadm.StringPtr("86400000")})
+	first.create("recreated", 2, map[string]*string{"retention.ms": new("86400000")})
 	first.create("new", 2, nil)
 	changed := first.Image().Position.Offset
 	testwait.Until(t, "the leader has dropped the changes from its log", func() bool { return first.quorum.Status().LogStart > changed })

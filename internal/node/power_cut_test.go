@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/base/vfs"
@@ -91,7 +90,7 @@ func startSyncedCluster(t *testing.T) *poweredCluster {
 	testwait.Until(t, "the coordinators' topics", func() bool {
 		return admin.FindGroupCoordinators(ctx, "g").Ok() && admin.FindTxnCoordinators(ctx, "tx").Ok()
 	})
-	altered := must(admin.AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Name: "log.flush.interval.messages", Value: kmsg.StringPtr("1")}}))
+	altered := must(admin.AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Name: "log.flush.interval.messages", Value: new("1")}}))
 	if err := altered[0].Err; err != nil {
 		t.Fatal(err)
 	}

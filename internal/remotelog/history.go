@@ -1,6 +1,7 @@
 package remotelog
 
 import (
+	"slices"
 	"sort"
 
 	"barnabas/internal/protocol/kafka"
@@ -15,11 +16,11 @@ import (
 // begin is not compared, because trimming and compaction move it.
 func (h History) SharedEnd(s Segment) kafka.Offset {
 	end := s.Last + 1
-	for i := len(s.Epochs) - 1; i >= 0; i-- {
-		if ownEnd, ok := h.EpochEnd(s.Epochs[i].Epoch); ok {
+	for _, v := range slices.Backward(s.Epochs) {
+		if ownEnd, ok := h.EpochEnd(v.Epoch); ok {
 			return max(s.Start, min(end, ownEnd))
 		}
-		end = min(end, s.Epochs[i].Start)
+		end = min(end, v.Start)
 	}
 	return s.Start
 }

@@ -127,7 +127,7 @@ func (s *genericAvroSerde) Append(at *serde.Site, dst []byte, v AvroValue) ([]by
 		return dst, errNoAvroSchema
 	}
 	ctx, place := placeOf(at)
-	key := schemaDestination{destination: destination{topic: place.Topic, key: place.Key}, schema: v.schema}
+	key := schemaDestination{topic: place.Topic, key: place.Key, schema: v.schema}
 	w, err := s.writers.get(key, func() (genericWriter, error) {
 		return loadWithRetries(ctx, s.client, func() (genericWriter, error) { return s.loadWriter(ctx, place, v.schema) })
 	})

@@ -39,7 +39,7 @@ func TestCopiersAreExactAtEachPoint(t *testing.T) {
 	if !*long {
 		t.Skip("it takes minutes; use -long")
 	}
-	d := &drill{t: t, settings: settings{nodes: 3, interval: *copierInterval}}
+	d := &drill{t: t, nodes: 3, interval: *copierInterval}
 	var err error
 	d.dir, err = os.MkdirTemp(cmp.Or(*keep, t.TempDir()), "copiers-")
 	check(t, err)

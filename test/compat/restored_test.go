@@ -114,7 +114,7 @@ func startShareGroupAtEarliest(ctx context.Context, cl *kgo.Client) error {
 	earliest := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	earliest.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{
 		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: shareGroup,
-		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.auto.offset.reset", Value: kmsg.StringPtr("earliest")}},
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.auto.offset.reset", Value: new("earliest")}},
 	}}
 	_, err := earliest.RequestWith(ctx, cl)
 	return err
@@ -127,7 +127,7 @@ func importLogs(ctx context.Context, bootstrap, topic string, logs ...restoredLo
 		return err
 	}
 	defer cl.Close()
-	created, err := kadm.NewClient(cl).CreateTopic(ctx, int32(len(logs)), 1, map[string]*string{holdKey: kmsg.StringPtr("true")}, topic)
+	created, err := kadm.NewClient(cl).CreateTopic(ctx, int32(len(logs)), 1, map[string]*string{holdKey: new("true")}, topic)
 	if err != nil {
 		return fmt.Errorf("creating %s: %w", topic, err)
 	}

@@ -50,8 +50,8 @@ func TestSecureServicesShowNoSecret(t *testing.T) {
 	must(t, err, altered.Error())
 	signature := func(jwt string) string { return jwt[strings.LastIndex(jwt, ".")+1:] }
 	s := &securedServices{node: n, barnabas: barnabas, dir: t.TempDir(), properties: map[string][]string{}, running: map[string]*kit.Service{},
-		secretSearch: secretSearch{t: t, secrets: []string{"planted-", kit.StorePassword, kit.KeyPassword, signature(n.jwt), signature(n.forgedJWT),
-			"alice:" + httpPassword, "alice:" + scramPassword, "alice:" + wrongPassword}}}
+		t: t, secrets: []string{"planted-", kit.StorePassword, kit.KeyPassword, signature(n.jwt), signature(n.forgedJWT),
+			"alice:" + httpPassword, "alice:" + scramPassword, "alice:" + wrongPassword}}
 	t.Setenv("BARNABAS_LOG_LEVEL", "debug")
 	s.start()
 	s.useRegistryAndProxy()

@@ -21,7 +21,7 @@ func isScript(program string) bool {
 
 func parseProperties(text string) client.Properties {
 	properties := client.Properties{}
-	for _, pair := range strings.Fields(text) {
+	for pair := range strings.FieldsSeq(text) {
 		key, value, _ := strings.Cut(pair, "=")
 		properties[key] = value
 	}

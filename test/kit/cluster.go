@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 )
@@ -190,8 +191,8 @@ func (c *Cluster) Start() error {
 // The last combined node of a quorum finds none and waits for its own timeout; use
 // Kill where a clean stop does not matter.
 func (c *Cluster) Stop() (err error) {
-	for i := len(c.Nodes) - 1; i >= 0; i-- {
-		err = errors.Join(err, c.Nodes[i].Stop())
+	for _, v := range slices.Backward(c.Nodes) {
+		err = errors.Join(err, v.Stop())
 	}
 	return err
 }

@@ -65,7 +65,7 @@ func NewWorker(t Test, s Server, dir string, o WorkerOptions) (*Worker, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &Worker{ConnectClient: ConnectClient{URL: fmt.Sprint("http://127.0.0.1:", ports[0])}, server: s, options: o,
+	w := &Worker{URL: fmt.Sprint("http://127.0.0.1:", ports[0]), server: s, options: o,
 		file: filepath.Join(dir, fmt.Sprint("worker-", ports[0]))}
 	t.Cleanup(func() {
 		if err := w.Kill(); err != nil {

@@ -56,9 +56,10 @@ type MirrorMaker struct {
 // test shows the end of its log.
 func NewMirrorMaker(t Test, dir string, properties ...string) (*MirrorMaker, error) {
 	m := &MirrorMaker{file: filepath.Join(dir, "mm2")}
-	text := "offset.storage.partitions=1\nstatus.storage.partitions=1\n"
+	var text strings.Builder
+	text.WriteString("offset.storage.partitions=1\nstatus.storage.partitions=1\n")
 	for _, prefix := range []string{"", "offset.storage.", "status.storage.", "config.storage.", "offset-syncs.topic.", "checkpoints.topic.", "heartbeats.topic."} {
-		text += prefix + "replication.factor=1\n"
+		text.WriteString(prefix + "replication.factor=1\n")
 	}
 	t.Cleanup(func() {
 		if err := m.Kill(); err != nil {
@@ -68,7 +69,7 @@ func NewMirrorMaker(t Test, dir string, properties ...string) (*MirrorMaker, err
 			t.Logf("log of MirrorMaker:\n%s", tail(m.LogFile()))
 		}
 	})
-	return m, os.WriteFile(m.file+".properties", []byte(text+strings.Join(properties, "\n")+"\n"), 0o600)
+	return m, os.WriteFile(m.file+".properties", []byte(text.String()+strings.Join(properties, "\n")+"\n"), 0o600)
 }
 
 // LogFile holds the output of all runs.

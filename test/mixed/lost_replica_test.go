@@ -92,7 +92,7 @@ func createLedBy(t *testing.T, leader, follower *kit.Node, topics []string) {
 		req.Topics = append(req.Topics, kmsg.CreateTopicsRequestTopic{
 			Topic: topic, NumPartitions: -1, ReplicationFactor: -1,
 			ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{leader.ID, follower.ID}}},
-			Configs:           []kmsg.CreateTopicsRequestTopicConfig{{Name: "min.insync.replicas", Value: kmsg.StringPtr("1")}},
+			Configs:           []kmsg.CreateTopicsRequestTopicConfig{{Name: "min.insync.replicas", Value: new("1")}},
 		})
 	}
 	resp, err := kit.Request[*kmsg.CreateTopicsResponse](leader.Address(), req)

@@ -154,7 +154,7 @@ func (m *migrationRun) plant() []string {
 		topology := &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0", SourceTopics: []string{"orders"}}}}
 		none := []kmsg.TaskIDs{}
 		m.heartbeat("app", &kmsg.StreamsGroupHeartbeatRequest{Group: "app", MemberID: "member", RebalanceTimeoutMillis: 1000, Topology: topology,
-			ActiveTasks: none, StandbyTasks: none, WarmupTasks: none, ProcessID: kmsg.StringPtr("process")},
+			ActiveTasks: none, StandbyTasks: none, WarmupTasks: none, ProcessID: new("process")},
 			&kmsg.StreamsGroupHeartbeatRequest{Group: "app", MemberID: "member", MemberEpoch: -1, RebalanceTimeoutMillis: -1})
 		return wanted // neither group blocks the migration
 	}

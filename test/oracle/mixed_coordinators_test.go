@@ -237,7 +237,7 @@ func (c *coordinatorPair) keepOtherGroups() {
 		return nil
 	}))
 	streams := &kmsg.StreamsGroupHeartbeatRequest{
-		Group: "streams", MemberID: member, RebalanceTimeoutMillis: 600_000, ProcessID: kmsg.StringPtr("p"),
+		Group: "streams", MemberID: member, RebalanceTimeoutMillis: 600_000, ProcessID: new("p"),
 		ActiveTasks: []kmsg.TaskIDs{}, StandbyTasks: []kmsg.TaskIDs{}, WarmupTasks: []kmsg.TaskIDs{},
 		Topology: &kmsg.StreamsGroupHeartbeatRequestTopology{
 			Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0", SourceTopics: []string{"t"}}},

@@ -22,7 +22,7 @@ func cgLeaveGroupRemovesTwo(s *Session, interval string) {
 	c.Ask(incremental(1, "group:"+g, "+consumer.assignment.interval.ms="+interval))
 	c.awaitConfig(g, "consumer.assignment.interval.ms", interval)
 	r := leaveAs(5, g, "")
-	r.Members = []kmsg.LeaveGroupRequestMember{{InstanceID: kmsg.StringPtr("ix")}, {MemberID: "y", InstanceID: kmsg.StringPtr("iy")}}
+	r.Members = []kmsg.LeaveGroupRequestMember{{InstanceID: new("ix")}, {MemberID: "y", InstanceID: new("iy")}}
 	c.Send(r)
 	c.Send(describeConsumers(1, g))
 	z := c.epochOf(beat(1, g, "z", epochs["z"]))
@@ -40,11 +40,11 @@ func cgStaticReplacedWithOtherTopics(s *Session) {
 	u := c.topic("u", 2)
 	c.Send(beat(1, g, "n", 0, topicsOf(t), instanceOf("i")))
 	first := joinClassic(g, "", nil, t)
-	first.InstanceID = kmsg.StringPtr("k")
+	first.InstanceID = new("k")
 	k := c.Ask(first).(*kmsg.JoinGroupResponse)
 	c.Send(beat(1, g, "n", -2, instanceOf("i")))
 	second := joinClassic(g, "", nil, u)
-	second.InstanceID = kmsg.StringPtr("i")
+	second.InstanceID = new("i")
 	j := c.Ask(second).(*kmsg.JoinGroupResponse)
 	s.Note("first: generation %d; replacement: error %d, generation %d", k.Generation, j.ErrorCode, j.Generation)
 	for _, m := range []*kmsg.JoinGroupResponse{k, j} {

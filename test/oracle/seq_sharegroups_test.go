@@ -109,7 +109,7 @@ func shareGroupLife(s *Session) {
 	c.Say("nothing is new").Send(shareHeartbeat(g, "m", m))
 	c.Say("the same subscription").Send(shareHeartbeat(g, "m", m, t, t))
 	r := shareHeartbeat(g, "m", m)
-	r.RackID = kmsg.StringPtr("r1")
+	r.RackID = new("r1")
 	c.Say("a rack").Send(r)
 	n := c.shareEpoch(shareHeartbeat(g, "n", 0, t))
 	c.Send(describeShareGroups(g))

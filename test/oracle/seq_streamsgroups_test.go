@@ -65,7 +65,7 @@ func sgRefused(s *Session, v int16) {
 		a.beat("m", epoch, change)
 	}
 	same := func(*streamsBeat) {}
-	blank := kmsg.StringPtr(" ")
+	blank := new(" ")
 	try("no member id", 0, func(r *streamsBeat) { r.MemberID = " " })
 	try("no group id", 0, func(r *streamsBeat) { r.Group = " " })
 	try("a blank instance", 0, func(r *streamsBeat) { r.InstanceID = blank })
@@ -176,11 +176,11 @@ func sgEpochs(s *Session) {
 func sgMetadata(s *Session) {
 	a := s.streamsApp(1)
 	a.stores("t", 1)
-	for _, instance := range []*string{nil, kmsg.StringPtr("i")} {
+	for _, instance := range []*string{nil, new("i")} {
 		named := func(r *streamsBeat) { r.InstanceID = instance }
 		a.beat("m", 0, named, func(r *streamsBeat) { r.ProcessID = nil })
 		for _, change := range []streamsOption{
-			func(r *streamsBeat) { r.RackID = kmsg.StringPtr("rack") },
+			func(r *streamsBeat) { r.RackID = new("rack") },
 			func(r *streamsBeat) { r.RebalanceTimeoutMillis = 50_000 },
 			inProcess("other"), atEndpoint("one"), atEndpoint("two"), withTags("z", "b", "a", "q"), withTags("a", "q", "b", "z"), withTags(),
 		} {
@@ -436,9 +436,9 @@ func sgCommits(s *Session) {
 	commit("a", 1, 2, 3)
 	commit("b", 2, 3)
 	fetchAs(nil, -1)
-	fetchAs(kmsg.StringPtr("x"), 3)
+	fetchAs(new("x"), 3)
 	for epoch := range int32(3) {
-		fetchAs(kmsg.StringPtr("a"), 2+epoch)
+		fetchAs(new("a"), 2+epoch)
 	}
 	a.beat("a", -1)
 	a.beat("b", -1)

@@ -159,7 +159,7 @@ func (a *streamsApp) beat(member string, epoch int32, options ...streamsOption) 
 		topology := a.topology
 		r.Topology = &topology
 		r.RebalanceTimeoutMillis = 60_000
-		r.ProcessID = kmsg.StringPtr("process-" + member)
+		r.ProcessID = new("process-" + member)
 		holding(&streamsMember{})(r)
 	}
 	for _, option := range options {

@@ -55,7 +55,7 @@ func (w *writer) cut() map[state.CommitKey]state.Commit {
 var key = state.CommitKey{Group: "g", Topic: "t"}
 
 func TestABacklogTakesMemoryForEachProducer(t *testing.T) {
-	w := writer{Log: Log{IsOffsetsTopic: true, HoldsPositions: true, FirstEnd: 2000}}
+	w := writer{IsOffsetsTopic: true, HoldsPositions: true, FirstEnd: 2000}
 	for epoch := range kafka.ProducerEpoch(1000) {
 		producer := record.Producer{ID: 1, Epoch: epoch}
 		w.commit(&producer, kafka.Offset(epoch))
@@ -72,7 +72,7 @@ func TestABacklogTakesMemoryForEachProducer(t *testing.T) {
 
 func TestALaterCommitWinsOverAnEarlierOneOfATransaction(t *testing.T) {
 	for _, cutBetween := range []bool{false, true} {
-		w := writer{Log: Log{IsOffsetsTopic: true, HoldsPositions: true}}
+		w := writer{IsOffsetsTopic: true, HoldsPositions: true}
 		producer := record.Producer{ID: 1}
 		w.commit(&producer, 5)
 		w.commit(nil, 7)
@@ -104,7 +104,7 @@ func TestAPartWithoutItsMarkerBelongsToItsCommittedTransaction(t *testing.T) {
 }
 
 func TestAnAbortIsReportedWithItsOffsets(t *testing.T) {
-	w := writer{Log: Log{IsOffsetsTopic: true}, end: 10}
+	w := writer{IsOffsetsTopic: true, end: 10}
 	producer := record.Producer{ID: 1}
 	w.commit(&producer, 5)
 	w.commit(&producer, 6)

@@ -175,7 +175,7 @@ func (l *Log) extend(h record.Header) *part {
 		l.merge(h.ProducerID)
 	}
 	if p == nil || p.Committed {
-		p = &part{Transaction: state.Transaction{Producer: h.ProducerID, First: h.BaseOffset, Since: l.Since}}
+		p = &part{Producer: h.ProducerID, First: h.BaseOffset, Since: l.Since}
 		l.add(p)
 	}
 	// The epoch of an open part changes if its marker was lost. The next marker then decides all of it.

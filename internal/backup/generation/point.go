@@ -24,7 +24,7 @@ func (x *Index) Point() state.Point {
 	for _, g := range x.Groups {
 		g.addTo(s, ids)
 	}
-	return state.Point{Header: state.Header{Number: x.Number, Began: x.Time, Ended: x.Time, Lacks: x.Lacks}, State: s}
+	return state.Point{Number: x.Number, Began: x.Time, Ended: x.Time, Lacks: x.Lacks, State: s}
 }
 
 func (t Topic) addTo(s *state.State) {

@@ -132,7 +132,7 @@ func (c *fakeCluster) Metadata(context.Context, []string) (*kmsg.MetadataRespons
 		c.stale = nil
 		return stale, nil
 	}
-	t := kmsg.MetadataResponseTopic{Topic: kmsg.StringPtr("a"), TopicID: c.id}
+	t := kmsg.MetadataResponseTopic{Topic: new("a"), TopicID: c.id}
 	for n, l := range c.logs {
 		t.Partitions = append(t.Partitions, kmsg.MetadataResponseTopicPartition{Partition: int32(n), Leader: l.leader, LeaderEpoch: l.epoch})
 	}

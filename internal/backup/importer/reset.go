@@ -122,7 +122,7 @@ func (r *reset) beginEpochs(ctx context.Context, t topic) error {
 		resource.Configs = append(resource.Configs, kmsg.IncrementalAlterConfigsRequestResourceConfig{
 			Name:  kafka.RestoreFirstEpochKey(number),
 			Op:    kmsg.IncrementalAlterConfigOpSet,
-			Value: kmsg.StringPtr(strconv.Itoa(int(t.partitions[number].LeaderEpoch) + 1)),
+			Value: new(strconv.Itoa(int(t.partitions[number].LeaderEpoch) + 1)),
 		})
 	}
 	request := kmsg.NewPtrIncrementalAlterConfigsRequest()

@@ -84,7 +84,7 @@ func (c *connection) brokersImport(ctx context.Context) (bool, error) {
 func controllerAccepts(ctx context.Context, conn *adminconn.Conn) (bool, error) {
 	var configs []kmsg.CreateTopicsRequestTopicConfig
 	for _, key := range []string{TopicKey, kafka.RestoreFollowsKey} {
-		configs = append(configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: kmsg.StringPtr("true")})
+		configs = append(configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: new("true")})
 	}
 	request := kmsg.NewPtrCreateTopicsRequest()
 	request.ValidateOnly = true

@@ -21,7 +21,7 @@ func TestAHistoryIsReadBackward(t *testing.T) {
 		"no epoch at the log start":   {[]response{{Epoch: 7, Start: 50}, {Epoch: 6, Start: 30}, {Epoch: 5, Start: 30}}, []kafka.EpochStart{{Epoch: 7, Start: 30}}},
 		"a leader that knows nothing": {[]response{{Epoch: -1, Start: -1}}, nil},
 	} {
-		p := Position{History: remotelog.History{LogStart: 10}}
+		p := Position{LogStart: 10}
 		for i, r := range c.responses {
 			if more := p.prependEpoch(r.Epoch, r.Start); more != (i < len(c.responses)-1) {
 				t.Errorf("%s: response %d: more = %v", name, i, more)

@@ -99,7 +99,7 @@ func (c *Cluster) groupByLeader(ctx context.Context, partitions []kafka.TopicIDP
 			if leaders[p.Leader] == nil {
 				leaders[p.Leader] = &leader{route: c.Conn.ToNode(p.Leader), positions: map[kafka.TopicPartition]*Position{}}
 			}
-			leaders[p.Leader].positions[id.TopicPartition()] = &Position{History: remotelog.History{Partition: id}, LeaderEpoch: kafka.LeaderEpoch(p.LeaderEpoch)}
+			leaders[p.Leader].positions[id.TopicPartition()] = &Position{Partition: id, LeaderEpoch: kafka.LeaderEpoch(p.LeaderEpoch)}
 		}
 	}
 	return slices.Collect(maps.Values(leaders)), nil

@@ -140,7 +140,7 @@ func (a *assessor) addPack(s salvaged) {
 	for _, r := range s.indexed {
 		list := a.consecutive[r.CopyID]
 		if len(list) == 0 || list[len(list)-1].To != r.From {
-			list = append(list, consecutiveRuns{storedRange: storedRange{Piece: r.Piece}, first: len(a.unindexed)})
+			list = append(list, consecutiveRuns{Piece: r.Piece, first: len(a.unindexed)})
 		}
 		last := &list[len(list)-1]
 		last.To = r.To

@@ -171,7 +171,7 @@ func useEntry(t *testing.T, e *entry, data []byte) {
 
 func useIndex(t *testing.T, index []byte) {
 	store := memstore.New()
-	o := &objects{Location: Location{Store: store}}
+	o := &objects{Store: store}
 	object := append([]byte("body"), index...)
 	r := reference{Name: "object", Size: int64(len(object)), IndexSize: int64(len(index)), IndexCRC: checksum(index)}
 	store.Set(o.key(r.Name), object)

@@ -133,7 +133,7 @@ func (o *objects) writePack(ctx context.Context, name string, runs []run) (p pac
 	body := make(objectstore.Body, 0, len(runs)+1)
 	for _, r := range runs {
 		if !index.canJoin(r) {
-			index.Runs = append(index.Runs, indexedRun{storedRange: storedRange{Piece: r.Piece}})
+			index.Runs = append(index.Runs, indexedRun{Piece: r.Piece})
 			p.Topics.add(r.Topic)
 		}
 		last := &index.Runs[len(index.Runs)-1]

@@ -71,7 +71,7 @@ func (o *objects) planReadFrom(ctx context.Context, v *view, p state.Point, from
 			return nil, err
 		}
 		if span.damage != nil {
-			plan.damaged = append(plan.damaged, damagedPack{pack: pack{reference: span.reference, Topics: span.Topics}, cause: span.damage})
+			plan.damaged = append(plan.damaged, damagedPack{reference: span.reference, Topics: span.Topics, cause: span.damage})
 			continue
 		}
 		plan.noteCrossingAborts(span.contents.Aborted)

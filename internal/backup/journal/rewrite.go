@@ -242,7 +242,7 @@ func (r *repacker) repack(ctx context.Context, packs []pack) error {
 		}
 		p, err := download(ctx, packs[i])
 		if errors.Is(err, ErrDamaged) {
-			return inspected{openedPack: openedPack{pack: packs[i]}, stays: true, damage: err}, nil
+			return inspected{pack: packs[i], stays: true, damage: err}, nil
 		}
 		return p, err
 	}
@@ -259,7 +259,7 @@ func (r *repacker) repack(ctx context.Context, packs []pack) error {
 
 func (r *repacker) downloadIfWasteful(ctx context.Context, p pack) (inspected, error) {
 	if r.needs == nil {
-		return inspected{openedPack: openedPack{pack: p}, stays: true}, nil
+		return inspected{pack: p, stays: true}, nil
 	}
 	opened, err := r.editor.w.objects.openPack(ctx, p)
 	if err != nil {

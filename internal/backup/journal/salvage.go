@@ -81,7 +81,7 @@ func (o *objects) salvage(ctx context.Context, p pack, wanted func(state.Piece) 
 }
 
 func (o *objects) salvageOnce(ctx context.Context, p pack, wanted func(state.Piece) bool, buffer *[]byte) (salvaged, error) {
-	s := salvaged{damagedPack: damagedPack{pack: p}}
+	s := salvaged{pack: p}
 	opened, err := o.openPack(ctx, p)
 	if err == nil {
 		s.indexed = opened.runs

@@ -39,7 +39,7 @@ type Run struct {
 
 // Piece returns the offsets that the run covers.
 func (r Run) Piece() state.Piece {
-	return state.Piece{CopyID: state.CopyID{PartitionID: r.Partition, Copy: r.Copy}, From: r.From, To: r.To}
+	return state.Piece{PartitionID: r.Partition, Copy: r.Copy, From: r.From, To: r.To}
 }
 
 // Stats are the totals of a Writer and its Editor, and the size of the journal.

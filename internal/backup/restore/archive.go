@@ -30,7 +30,7 @@ func (p point) isGeneration() bool { return p.index != nil }
 // continuous backup lets its user choose the topics.
 func (p point) isOfContinuousBackup() bool { return p.Cluster.Chosen }
 
-func noPoint() point { return point{Point: state.Point{State: state.New()}} }
+func noPoint() point { return point{State: state.New()} }
 
 // archive is the restore points of a bucket: the generations of 0.3, and a journal.
 type archive struct {

@@ -141,7 +141,7 @@ var errSampled = errors.New("all partitions are sampled")
 // sampleOldest warns of the topics whose first batch is older than their retention. It reads one partition of each
 // topic, because every further partition can cost another download.
 func (p *Plan) sampleOldest(ctx context.Context, samples map[state.PartitionID]*Topic, sizes map[state.PartitionID]int64) error {
-	heads := point{Point: state.Point{Header: p.point.Header, State: p.point.Clone()}}
+	heads := point{Header: p.point.Header, State: p.point.Clone()}
 	from := map[state.PartitionID]kafka.Offset{}
 	for id := range samples {
 		head := heads.Partitions[id]

@@ -15,7 +15,7 @@ import (
 )
 
 func lossOf(from, to kafka.Offset) journal.Loss {
-	return journal.Loss{Piece: state.Piece{From: from, To: to}, Objects: []string{"pack"}}
+	return journal.Loss{From: from, To: to, Objects: []string{"pack"}}
 }
 
 func TestLossesThatTouchAreJoined(t *testing.T) {

@@ -74,7 +74,7 @@ func (g *Group) changesOffsets() bool {
 // At, Topics and Progress. It returns an error if it cannot make a plan at all.
 func NewGroupPlan(ctx context.Context, o Options, groups []string) (*GroupPlan, error) {
 	p := &GroupPlan{options: o, Notes: []string{}, points: map[int64]point{}, logs: logsource.New(o.Cluster),
-		findings: findings{Problems: []string{}, Warnings: []string{}, Losses: []string{}}}
+		Problems: []string{}, Warnings: []string{}, Losses: []string{}}
 	base, err := p.openBackup(ctx)
 	if err != nil {
 		return nil, sourceError(err)

@@ -195,8 +195,8 @@ func TestACutByTimeSplitsNoTransactionUnnoticed(t *testing.T) {
 func TestATopicIDKeepsTheTimeOfItsCut(t *testing.T) {
 	for _, want := range []origin{
 		{Point: 1 << 30, Topic: 7},
-		{Topic: 7, timeCut: timeCut{At: time.Now().UnixMilli()}},
-		{Topic: 7, timeCut: timeCut{At: time.Now().AddDate(-8, 0, 0).UnixMilli(), Unfinished: true}},
+		{Topic: 7, At: time.Now().UnixMilli()},
+		{Topic: 7, At: time.Now().AddDate(-8, 0, 0).UnixMilli(), Unfinished: true},
 	} {
 		id, err := want.newID()
 		if got, ok := originOf(id); err != nil || !ok || got != want {

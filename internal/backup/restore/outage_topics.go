@@ -113,7 +113,7 @@ func (c *partitionCut) isExtended() bool { return c.added() > 0 || c.hasNewTrans
 // applyOutage replaces the plan's point by one that has the cuts. It has the number of the later point,
 // because a read of the journal looks only at the entries up to that number.
 func (p *Plan) applyOutage(o *outage) {
-	extended := point{Point: state.Point{Header: o.base.Header, State: o.base.Clone()}}
+	extended := point{Header: o.base.Header, State: o.base.Clone()}
 	extended.Number = o.later.Number
 	extended.Ended = o.at
 	p.cuts = map[state.ID]timeCut{}

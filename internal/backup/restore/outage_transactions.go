@@ -62,7 +62,7 @@ func (c *partitionCut) openTransaction(h record.Header) {
 	if p := c.producers[h.ProducerID]; p != nil && p.after != nil {
 		return
 	}
-	part := &transactionPart{Transaction: state.Transaction{Producer: h.ProducerID, Epoch: h.ProducerEpoch, First: h.BaseOffset}, began: h.BaseTimestamp}
+	part := &transactionPart{Producer: h.ProducerID, Epoch: h.ProducerEpoch, First: h.BaseOffset, began: h.BaseTimestamp}
 	c.producerOf(part).after = part
 }
 

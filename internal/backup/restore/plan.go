@@ -148,7 +148,7 @@ const topicsAtATime = 8
 // NewPlan reads the source and the target. It returns an error if it cannot make a plan at all.
 func NewPlan(ctx context.Context, o Options) (*Plan, error) {
 	p := &Plan{options: o, Topics: []*Topic{}, Users: []string{}, Notes: []string{},
-		findings: findings{Problems: []string{}, Warnings: []string{}, Losses: []string{}}}
+		Problems: []string{}, Warnings: []string{}, Losses: []string{}}
 	o.Progress("checking the cluster and the stores")
 	steps := []func(context.Context) error{p.checkTarget, p.findEarlierRuns, p.findFollowed, p.choosePoint, p.selectTopics, p.findIssued,
 		p.planMargins, p.planTopics, p.reviewFinished,

@@ -24,7 +24,7 @@ func threePoints(t *testing.T) (b *backup, orders, users state.ID) {
 }
 
 func begunFrom(number int64, id state.ID) earlierRun {
-	return earlierRun{origin: origin{Point: number, Topic: fingerprint(id)}, method: byImport}
+	return earlierRun{Point: number, Topic: fingerprint(id), method: byImport}
 }
 
 func finishedFrom(number int64, id state.ID) earlierRun {

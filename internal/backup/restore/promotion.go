@@ -55,7 +55,7 @@ func (p *Plan) findFollowed(ctx context.Context) error {
 	}
 	for _, name := range names {
 		p.earlier[name] = earlierRun{
-			origin:   origin{Point: p.options.Generation, Topic: fingerprint(p.options.Promotion.Topics[name])},
+			Point: p.options.Generation, Topic: fingerprint(p.options.Promotion.Topics[name]),
 			method:   byImport,
 			finished: !inspect.IsTrue(configs[name].Own[importer.TopicKey]),
 		}

@@ -72,7 +72,7 @@ func TestATieredTopicThatExistsKeepsItsSegmentsWhateverThePoint(t *testing.T) {
 		p, orders := newOrdersPlan()
 		p.options.Target = newSource(t).bucket
 		p.existing["orders"] = inspect.Topic{ID: kafka.UUID(ordersID)}
-		p.earlier["orders"] = earlierRun{origin: origin{Point: 4, Topic: fingerprint(source)}, method: bySegments}
+		p.earlier["orders"] = earlierRun{Point: 4, Topic: fingerprint(source), method: bySegments}
 		p.segmentProgress = map[string]progress.Topic{"orders": stored}
 		orders.Kind = state.Tiered
 		orders.method = bySegments

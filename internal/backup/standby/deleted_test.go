@@ -45,7 +45,7 @@ func TestATopicIsRemovedOnlyWhenItsTimeOrItsNameRequiresIt(t *testing.T) {
 	s := p.openSession()
 	s.topics = must(readTopics(ctx, s.cluster, nil))
 	for _, c := range rows {
-		point := state.Point{Header: state.Header{Began: p.source.Now}, State: state.New()}
+		point := state.Point{Began: p.source.Now, State: state.New()}
 		source := s.topics[c.name].source
 		if c.atSource {
 			point.Topics[source] = state.Topic{Name: c.name}
@@ -83,7 +83,7 @@ func TestTheStateOfATopicIsForgottenWhenNeitherClusterHasIt(t *testing.T) {
 	s := p.openSession()
 	point := state.Point{State: state.New()}
 	point.Topics[kept.Topic] = state.Topic{Name: "at-source"}
-	r := &round{session: s, scope: scope{selects: func(name string) bool { return name != "out-of-scope" }}, point: point}
+	r := &round{session: s, selects: func(name string) bool { return name != "out-of-scope" }, point: point}
 	check(t, r.forgetMissingTopics(t.Context()))
 	if _, isSaved := s.saved.topics["gone"]; isSaved || len(s.saved.topics) != 2 {
 		t.Errorf("the saved topics are %v", s.saved.topics)

@@ -110,7 +110,7 @@ func (s *sourceState) positionsIn(of part) map[position]int64 {
 func (s *sourceState) movedGroups(of part, point state.Point) (groups []string) {
 	unmatched := s.positionsIn(of)
 	for key, saved := range restore.UserPositions(point) {
-		p := position{group: key.Group, TopicPartition: client.TopicPartition{Topic: point.Topics[key.Topic].Name, Partition: key.Partition}}
+		p := position{group: key.Group, Topic: point.Topics[key.Topic].Name, Partition: key.Partition}
 		if !of.selects(p.Topic) || !isClientTopic(p.Topic) || saved.Offset < 0 {
 			continue
 		}

@@ -18,7 +18,7 @@ func TestAPromotionDoesNotCompareTheOwnGroupsOfARestore(t *testing.T) {
 	source := &sourceState{topics: map[string]inspect.Topic{"orders": {ID: kafka.UUID(id), Partitions: 1}}, positions: map[position]int64{}}
 	for _, group := range []string{"billing", "barnabas-restore", "barnabas-restore-gaps"} {
 		point.Positions[state.PositionKey{Group: group, Topic: id}] = state.Position{Offset: 3}
-		source.positions[position{group: group, TopicPartition: client.TopicPartition{Topic: "orders"}}] = 4
+		source.positions[position{group: group, Topic: "orders"}] = 4
 	}
 	want := []string{"billing"}
 	if got := source.movedGroups(part{}, point); !slices.Equal(got, want) {
@@ -93,7 +93,7 @@ func TestAPlannedPromotionWaitsForEachDifference(t *testing.T) {
 		}},
 		"a new topic with a group": {want: "backup does not have (--exclude leaves one behind): new", change: func(c *comparison) {
 			c.topics["new"] = inspect.Topic{ID: kafka.UUID{3}, Partitions: 1}
-			c.positions[position{group: "g", TopicPartition: client.TopicPartition{Topic: "new"}}] = 1
+			c.positions[position{group: "g", Topic: "new"}] = 1
 		}},
 		"a deleted topic":          {want: "does not show to this user: audit", change: func(c *comparison) { delete(c.topics, "audit") }},
 		"a topic outside the part": {change: (*comparison).promoteOnlyAudit},
@@ -111,7 +111,7 @@ func TestAPlannedPromotionWaitsForEachDifference(t *testing.T) {
 			c.point.Positions[state.PositionKey{Group: "workers", Topic: ordersID, Share: true}] = state.Position{Offset: state.NoStart}
 		}},
 		"a commit in a partition that does not exist": {change: func(c *comparison) {
-			c.positions[position{group: "billing", TopicPartition: client.TopicPartition{Topic: "orders", Partition: 1}}] = 1
+			c.positions[position{group: "billing", Topic: "orders", Partition: 1}] = 1
 		}},
 		"a position in an internal topic": {change: func(c *comparison) {
 			c.point.Topics[state.ID{3}] = state.Topic{Name: kafka.StandbyStateTopic}

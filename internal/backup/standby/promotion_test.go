@@ -237,7 +237,7 @@ func TestAPromotionReloadsAChangedPartitionAtOnce(t *testing.T) {
 }
 
 func TestWhichPromotionsFollowACLsAndQuotas(t *testing.T) {
-	named := savedPromotion{Selection: Selection{Topics: []string{"orders"}}}
+	named := savedPromotion{Topics: []string{"orders"}}
 	for name, c := range map[string]struct {
 		earlier savedPromotion
 		number  int

@@ -85,11 +85,11 @@ func TestOnlyTheFollowedTopicWithAllPartitionsIsCurrent(t *testing.T) {
 		listed *topic
 		want   bool
 	}{
-		"whole":            {listed: &topic{Topic: inspect.Topic{Partitions: 2}, source: id, followed: true}, want: true},
+		"whole":            {listed: &topic{Partitions: 2, source: id, followed: true}, want: true},
 		"not listed":       {},
-		"released":         {listed: &topic{Topic: inspect.Topic{Partitions: 2}, source: id}},
-		"of another topic": {listed: &topic{Topic: inspect.Topic{Partitions: 2}, source: state.ID{2}, followed: true}},
-		"too small":        {listed: &topic{Topic: inspect.Topic{Partitions: 1}, source: id, followed: true}},
+		"released":         {listed: &topic{Partitions: 2, source: id}},
+		"of another topic": {listed: &topic{Partitions: 2, source: state.ID{2}, followed: true}},
+		"too small":        {listed: &topic{Partitions: 1, source: id, followed: true}},
 	} {
 		r := &round{session: &session{topics: map[string]*topic{"orders": c.listed}}, point: point}
 		if got := r.setCurrent([]state.ID{id}); got != c.want {

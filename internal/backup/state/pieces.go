@@ -86,7 +86,7 @@ func (s *State) Restored(id PartitionID, from kafka.Offset) []Piece {
 	if s.Topics[id.Topic].Kind != Copied {
 		return nil
 	}
-	unassigned := Piece{CopyID: CopyID{PartitionID: id, Copy: NoCopy}, From: p.Start, To: p.End}
+	unassigned := Piece{PartitionID: id, Copy: NoCopy, From: p.Start, To: p.End}
 	if len(p.Extents) > 0 {
 		unassigned.To = p.Extents[0].From
 	}
@@ -107,7 +107,7 @@ func (p Partition) extentPieces(id PartitionID) []Piece {
 		if i+1 < len(p.Extents) {
 			to = p.Extents[i+1].From
 		}
-		piece := Piece{CopyID: CopyID{PartitionID: id, Copy: extent.Copy}, From: extent.From, To: to}
+		piece := Piece{PartitionID: id, Copy: extent.Copy, From: extent.From, To: to}
 		pieces[i] = piece.Within(p.Start, to)
 	}
 	return pieces
@@ -136,7 +136,7 @@ func (p Partition) unfinishedPieces(id PartitionID) []Piece {
 	if recopy == nil {
 		return nil
 	}
-	return []Piece{{CopyID: CopyID{PartitionID: id, Copy: recopy.Copy}, To: recopy.Next}}
+	return []Piece{{PartitionID: id, Copy: recopy.Copy, To: recopy.Next}}
 }
 
 // Needs has the stored offsets that a point restores or is still copying, for each copy that it names.

@@ -17,14 +17,14 @@ func stateWith(kind Kind, p Partition) *State {
 }
 
 func piece(number Copy, from, to kafka.Offset) Piece {
-	return Piece{CopyID: CopyID{PartitionID: orders, Copy: number}, From: from, To: to}
+	return Piece{PartitionID: orders, Copy: number, From: from, To: to}
 }
 
 func TestCloneHasMapsOfItsOwn(t *testing.T) {
 	original := New()
 	clone := reflect.ValueOf(original.Clone()).Elem()
-	for i := range clone.NumField() {
-		if table := clone.Field(i); table.Kind() == reflect.Map {
+	for _, table := range clone.Fields() {
+		if table := table; table.Kind() == reflect.Map {
 			table.SetMapIndex(reflect.Zero(table.Type().Key()), reflect.Zero(table.Type().Elem()))
 		}
 	}

@@ -48,8 +48,8 @@ func Decode(data []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if at := bytes.IndexByte(text, 0); at >= 0 {
-		return nil, errorAfter(text[:at], HasNUL)
+	if before, _, ok := bytes.Cut(text, []byte{0}); ok {
+		return nil, errorAfter(before, HasNUL)
 	}
 	if err := CheckUTF8(text); err != nil {
 		return nil, err

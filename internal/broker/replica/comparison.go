@@ -44,8 +44,8 @@ func newComparisonLocked(p *Partition, r *role) *comparison {
 		return end
 	}
 	return &comparison{
-		Subject: logcompare.Subject{Partition: p.id, LeaderEpoch: r.leaderEpoch, Log: log},
-		p:       p, leader: r.leaderID, begun: p.env.now(), reports: map[kafka.BrokerID]report{},
+		Partition: p.id, LeaderEpoch: r.leaderEpoch, Log: log,
+		p: p, leader: r.leaderID, begun: p.env.now(), reports: map[kafka.BrokerID]report{},
 	}
 }
 

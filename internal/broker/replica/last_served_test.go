@@ -13,9 +13,9 @@ import (
 func TestLastServedEpochIsNeverTooLowAndExactWithoutGaps(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		now := registration{leader: 1}
-		seen := registration{}
-		seen.PartitionEpoch = -1
-		seen.LeaderEpoch = kafka.NoLeaderEpoch
+		seen := registration{
+			PartitionEpoch: -1,
+			LeaderEpoch:    kafka.NoLeaderEpoch}
 		var served kafka.LeaderEpoch
 		exact := true
 		for range 12 {

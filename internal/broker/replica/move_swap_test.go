@@ -35,7 +35,7 @@ func TestMoveKeepsABurstThatArrivesJustBeforeTheSwap(t *testing.T) {
 					n.produce(AcksAll, put{topic: "a", records: keyedBatch("k", 700_000, record.BatchOptions{})})
 				}
 			})
-			n.m.moves.Resume(&busyPartition{movePartition: movePartition{m: n.m, p: n.m.Partition("a", 0)}, beforeSwap: burst}, n.m.Dirs()[1].Dir)
+			n.m.moves.Resume(&busyPartition{m: n.m, p: n.m.Partition("a", 0), beforeSwap: burst}, n.m.Dirs()[1].Dir)
 			n.finishMove()
 			expect(t, "layout", n.layout(), "/data2/a-0")
 			expect(t, "log end", int(n.snapshot().LogEnd()), batches)

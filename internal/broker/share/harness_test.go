@@ -116,7 +116,7 @@ type option func(*Request)
 func from(partitions ...int32) option {
 	return func(r *Request) {
 		for _, p := range partitions {
-			r.Partitions = append(r.Partitions, Named{ID: ID{Partition: p}})
+			r.Partitions = append(r.Partitions, Named{Partition: p})
 		}
 	}
 }

@@ -71,11 +71,9 @@ func (m *Manager) Stats() Stats {
 	return Stats{
 		Sessions: len(m.sessions), SessionPartitions: m.slots, Partitions: len(m.partitions), FetchesWaiting: c.fetchesWaiting.Load(),
 		InFlight: c.inFlight.Load(), Acquired: c.acquired.Load(), Archiving: c.archiving.Load(),
-		Totals: inflight.Totals{
-			Delivered: c.delivered.Load(), Redelivered: c.redelivered.Load(),
-			Accepted: c.accepted.Load(), Released: c.released.Load(), Rejected: c.rejected.Load(), Renewed: c.renewed.Load(),
-			Archived: c.archived.Load(), LockTimeouts: c.lockTimeouts.Load(),
-		},
+		Delivered: c.delivered.Load(), Redelivered: c.redelivered.Load(),
+		Accepted: c.accepted.Load(), Released: c.released.Load(), Rejected: c.rejected.Load(), Renewed: c.renewed.Load(),
+		Archived: c.archived.Load(), LockTimeouts: c.lockTimeouts.Load(),
 		SessionsRefused: c.sessionsRefused.Load(), Loads: c.loads.Load(), FailedWrites: c.failedWrites.Load(),
 	}
 }

@@ -77,7 +77,7 @@ func TestDirectoryOfAnotherUseIsRefused(t *testing.T) {
 
 func TestSettingsTolerateTheLossOfOneNode(t *testing.T) {
 	for nodes, want := range map[int]string{1: "1 1", 2: "2 1", 3: "3 2", 5: "3 2"} {
-		s := (&cluster{shape: shape{nodes: nodes}}).settings(1, map[string]string{"broker.rack": "rack-{node}"})
+		s := (&cluster{nodes: nodes}).settings(1, map[string]string{"broker.rack": "rack-{node}"})
 		for _, keys := range [][2]string{{"default.replication.factor", "min.insync.replicas"}, {"offsets.topic.replication.factor", "min.insync.replicas"},
 			{"transaction.state.log.replication.factor", "transaction.state.log.min.isr"}} {
 			if got := s[keys[0]] + " " + s[keys[1]]; got != want {

@@ -73,7 +73,7 @@ func superviseFakes(t *testing.T) *fakeCluster {
 			}
 		}}, nil
 	}
-	c := &cluster{shape: shape{nodes: 3, port: 9092}, dir: "/d", id: "ID"}
+	c := &cluster{nodes: 3, port: 9092, dir: "/d", id: "ID"}
 	go func() { f.result <- newSupervisor(c, launch, f).run(ctx) }()
 	synctest.Wait()
 	return f

@@ -26,7 +26,7 @@ func (r *reader) readJVM() systemProperties {
 	// A later variable takes precedence, as in a JVM.
 	for _, name := range slices.Compact([]string{"JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "EXTRA_ARGS", "KAFKA_OPTS", r.service.jvmVariable}) {
 		unused := false
-		for _, option := range strings.Fields(r.env.Text(name)) {
+		for option := range strings.FieldsSeq(r.env.Text(name)) {
 			property, value, _ := strings.Cut(strings.TrimPrefix(strings.Trim(option, `"'`), "-D"), "=")
 			value = strings.Trim(value, `"'`)
 			switch {
@@ -112,11 +112,12 @@ func (r *reader) readClientLogin(path string) string {
 		r.failf("%s: the section KafkaClient must have exactly one module", path)
 	case len(modules) == 1:
 		escape := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`).Replace
-		login := modules[0].Class + " required"
+		var login strings.Builder
+		login.WriteString(modules[0].Class + " required")
 		for _, name := range sorting.Keys(modules[0].Options) {
-			login += ` "` + escape(name) + `"="` + escape(modules[0].Options[name]) + `"`
+			login.WriteString(` "` + escape(name) + `"="` + escape(modules[0].Options[name]) + `"`)
 		}
-		return login + ";"
+		return login.String() + ";"
 	}
 	return ""
 }

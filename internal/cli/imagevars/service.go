@@ -65,7 +65,7 @@ type Config struct {
 // Read returns the configuration that an environment describes. overrides take precedence. It reads
 // the files that the variables name. The warnings are valid even if there is an error.
 func (s *Service) Read(e Environment, overrides map[string]string) (Config, error) {
-	r := &reader{Config: Config{Properties: map[string]string{}}, service: s, env: e, overrides: overrides}
+	r := &reader{Properties: map[string]string{}, service: s, env: e, overrides: overrides}
 	s.read(r)
 	return r.Config, errors.Join(errors.Join(r.errs...), images.RefuseScripts(cmp.Or(s.root, "/")))
 }

@@ -71,7 +71,7 @@ func Resolve(flag string, overrides map[string]string) (*Cluster, error) {
 			return nil, err
 		}
 	}
-	c := &Cluster{Profile: Profile{Properties: map[string]string{ServersKey: DefaultServers}}, IsDefault: name == "" && !hasServers}
+	c := &Cluster{Properties: map[string]string{ServersKey: DefaultServers}, IsDefault: name == "" && !hasServers}
 	if name != "" {
 		p, err := Load(name)
 		switch {

@@ -154,7 +154,8 @@ func Save(p *Profile) error {
 		return err
 	}
 	escape := strings.NewReplacer(`\`, `\\`, "\n", `\n`, "\r", `\r`)
-	text := fmt.Sprintf("# Properties of Kafka's and the schema registry's clients. Write \\ as \\\\.\n%s=%s\n", versionKey, version)
+	var text strings.Builder
+	fmt.Fprintf(&text, "# Properties of Kafka's and the schema registry's clients. Write \\ as \\\\.\n%s=%s\n", versionKey, version)
 	for _, key := range sorting.Keys(props) {
 		value := props[key]
 		if err := checkProperty(key, value); errors.Is(err, errNoProperty) {
@@ -169,9 +170,9 @@ func Save(p *Profile) error {
 				return err
 			}
 		}
-		text += key + "=" + escape.Replace(value) + "\n"
+		text.WriteString(key + "=" + escape.Replace(value) + "\n")
 	}
-	return writePrivate(path, text)
+	return writePrivate(path, text.String())
 }
 
 // Delete removes a profile. If it was the current one, there is none afterwards.

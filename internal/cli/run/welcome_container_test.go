@@ -4,16 +4,14 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
-
-	"barnabas/internal/config"
 )
 
 func TestStartMessageInAContainerNamesTheAdvertisedListeners(t *testing.T) {
 	everywhere := netip.MustParseAddrPort("[::]:9192")
-	own := greetedListener{Listener: config.Listener{Name: "OUTSIDE"}, at: everywhere}
-	advertised := greetedListener{Listener: config.Listener{Name: "INSIDE"}, at: everywhere, told: "kafka:9192"}
-	controller := greetedListener{Listener: config.Listener{Name: "CONTROLLER", Controller: true}, at: everywhere}
-	loopback := greetedListener{Listener: config.Listener{Name: "LOCAL"}, at: netip.MustParseAddrPort("127.0.0.1:9092")}
+	own := greetedListener{Name: "OUTSIDE", at: everywhere}
+	advertised := greetedListener{Name: "INSIDE", at: everywhere, told: "kafka:9192"}
+	controller := greetedListener{Name: "CONTROLLER", Controller: true, at: everywhere}
+	loopback := greetedListener{Name: "LOCAL", at: netip.MustParseAddrPort("127.0.0.1:9092")}
 
 	message := greeting{inImage: true, listeners: []greetedListener{controller, advertised, own}}.String()
 	if !strings.Contains(message, "set KAFKA_ADVERTISED_LISTENERS to the published address, such as OUTSIDE://localhost:9192\n") {

@@ -22,7 +22,7 @@ const completionTimeout = 2 * time.Second
 func Complete(ctx context.Context, command Command, words []string) (offers []string, files bool) {
 	ctx, cancel := context.WithTimeout(ctx, completionTimeout)
 	defer cancel()
-	c := &Call{IO: tool.IO{Context: ctx, Stdout: io.Discard, Stderr: io.Discard}}
+	c := &Call{Context: ctx, Stdout: io.Discard, Stderr: io.Discard}
 	defer c.close()
 	last := words[len(words)-1]
 	command, _, before := descend(command, words[:len(words)-1])

@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"barnabas/internal/cli/profile"
-	"barnabas/internal/cli/tool"
 	"barnabas/internal/services/registry/registrytest"
 	"barnabas/internal/testnode"
 )
@@ -56,12 +55,12 @@ func closedPort(t *testing.T) string {
 
 // guessing returns a cluster whose guessed registry is at a URL of the test.
 func guessing(url string) *profile.Cluster {
-	return &profile.Cluster{Profile: profile.Profile{Name: "local", Properties: map[string]string{profile.RegistryKey: url}}, GuessedRegistry: true}
+	return &profile.Cluster{Name: "local", Properties: map[string]string{profile.RegistryKey: url}, GuessedRegistry: true}
 }
 
 func runOn(t *testing.T, cluster *profile.Cluster, run func(*Call) error) (output string, exit int) {
 	var out strings.Builder
-	c := &Call{IO: tool.IO{Context: t.Context(), Stdout: &out, Stderr: &out}, cluster: cluster}
+	c := &Call{Context: t.Context(), Stdout: &out, Stderr: &out, cluster: cluster}
 	exit = c.run(example(run), []string{"delete", "g"})
 	return out.String(), exit
 }

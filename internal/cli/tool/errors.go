@@ -26,8 +26,7 @@ func (e *ExecutionError) Unwrap() error { return e.Err }
 // ExceptionText returns an error as Java prints it, with its class. It is for standard
 // output; see PrintError for standard error.
 func ExceptionText(err error) string {
-	var code *kerr.Error
-	if errors.As(err, &code) {
+	if code, ok := errors.AsType[*kerr.Error](err); ok {
 		err = CodeError(code.Code, nil)
 	}
 	return Exception(err) + ": " + err.Error()
@@ -103,19 +102,16 @@ func CodeOf(err error) kafka.ErrorCode {
 
 // Exception is the class name that goes with err.
 func Exception(err error) string {
-	var f *Failure
-	if errors.As(err, &f) {
+	if f, ok := errors.AsType[*Failure](err); ok {
 		return f.exception
 	}
-	var mistake *options.Error
-	if errors.As(err, &mistake) {
+	if mistake, ok := errors.AsType[*options.Error](err); ok {
 		return mistake.Class
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		return kafka.ErrRequestTimedOut.Exception()
 	}
-	var k *kerr.Error
-	if errors.As(err, &k) {
+	if k, ok := errors.AsType[*kerr.Error](err); ok {
 		return kafka.ErrorCode(k.Code).Exception()
 	}
 	return "org.apache.kafka.common.KafkaException"

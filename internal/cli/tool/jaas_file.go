@@ -41,11 +41,12 @@ func addFileLogin(props map[string]string) error {
 // JAASConfig returns a login module as the value of sasl.jaas.config.
 func JAASConfig(module jaas.Module) string {
 	escape := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`).Replace
-	text := module.Class + " required"
+	var text strings.Builder
+	text.WriteString(module.Class + " required")
 	for _, name := range sorting.Keys(module.Options) {
-		text += ` "` + escape(name) + `"="` + escape(module.Options[name]) + `"`
+		text.WriteString(` "` + escape(name) + `"="` + escape(module.Options[name]) + `"`)
 	}
-	return text + ";"
+	return text.String() + ";"
 }
 
 // jaasFileOf returns the JAAS file that the options of a JVM name last, or "".

@@ -33,7 +33,7 @@ func TestAFailedLookUpOfCopiesIsNotTakenForAHiddenTopic(t *testing.T) {
 }
 
 func TestAMoveStartsOnlyFromThePlannedReplicasToLiveBrokers(t *testing.T) {
-	s := &State{Brokers: []Broker{{Node: client.Node{ID: 3}, Live: true}, {Node: client.Node{ID: 4}}}}
+	s := &State{Brokers: []Broker{{ID: 3, Live: true}, {ID: 4}}}
 	for _, c := range []struct {
 		now, target []int32
 		starts      bool
@@ -44,7 +44,7 @@ func TestAMoveStartsOnlyFromThePlannedReplicasToLiveBrokers(t *testing.T) {
 		{now: []int32{1, 2}, target: []int32{1, 4}},
 		{now: []int32{1, 2}, target: []int32{1, 6}},
 	} {
-		err := checkMove(s, &Partition{Replicas: c.now}, plan.Move{Partition: plan.Partition{Replicas: []int32{1, 2}}, Target: c.target})
+		err := checkMove(s, &Partition{Replicas: c.now}, plan.Move{Replicas: []int32{1, 2}, Target: c.target})
 		if (err == nil) != c.starts {
 			t.Errorf("%+v: %v", c, err)
 		}

@@ -6,8 +6,6 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"barnabas/client"
 )
 
 type unreachable struct{ err error }
@@ -19,7 +17,7 @@ func TestEachBrokerGetsItsOwnLogDirsError(t *testing.T) {
 	var s State
 	errs := map[int32]error{}
 	for id := range int32(8) {
-		s.AddBroker(Broker{Node: client.Node{ID: id}, Live: true})
+		s.AddBroker(Broker{ID: id, Live: true})
 		errs[id] = errors.New("unreachable")
 	}
 	s.ReadLogDirs(t.Context(), func(id int32) kmsg.Requestor { return unreachable{errs[id]} })

@@ -194,7 +194,7 @@ func (u *run) adopt(ctx context.Context, s *State) error {
 		if p.Moving() {
 			moving = append(moving, p)
 			u.running[p.TopicPartition] = plan.Move{Target: p.Target(),
-				Partition: plan.Partition{Topic: p.Topic, Number: p.Partition, Replicas: without(p.Replicas, p.Adding), Size: p.Size, Skipped: p.Skipped}}
+				Topic: p.Topic, Number: p.Partition, Replicas: without(p.Replicas, p.Adding), Size: p.Size, Skipped: p.Skipped}
 		}
 	}
 	existing, err := u.readLists(ctx, (&State{Partitions: moving}).Topics())

@@ -78,14 +78,14 @@ func ReadState(ctx context.Context, broker kmsg.Requestor, topics []string) (*St
 	}
 	s := &State{ClusterID: ptr.Value(m.ClusterID)}
 	for _, b := range m.Brokers {
-		s.AddBroker(Broker{Node: client.Node{ID: b.NodeID, Host: b.Host, Port: b.Port, Rack: ptr.Value(b.Rack)}, Live: true})
+		s.AddBroker(Broker{ID: b.NodeID, Host: b.Host, Port: b.Port, Rack: ptr.Value(b.Rack), Live: true})
 	}
 	for _, t := range m.Topics {
 		if err := kerr.ErrorForCode(t.ErrorCode); err != nil && topics != nil && !meansAbsent(err) {
 			return nil, fmt.Errorf("topic %s: %w", ptr.Value(t.Topic), err)
 		}
 		for _, p := range t.Partitions {
-			s.Partitions = append(s.Partitions, Partition{TopicPartition: client.TopicPartition{Topic: ptr.Value(t.Topic), Partition: p.Partition},
+			s.Partitions = append(s.Partitions, Partition{Topic: ptr.Value(t.Topic), Partition: p.Partition,
 				Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR, Offline: p.OfflineReplicas})
 		}
 	}
@@ -101,11 +101,11 @@ func ReadState(ctx context.Context, broker kmsg.Requestor, topics []string) (*St
 		return nil, err
 	}
 	for _, b := range cluster.Brokers {
-		s.AddBroker(Broker{Node: client.Node{ID: b.NodeID, Host: b.Host, Port: b.Port, Rack: ptr.Value(b.Rack)}, Live: !b.IsFenced})
+		s.AddBroker(Broker{ID: b.NodeID, Host: b.Host, Port: b.Port, Rack: ptr.Value(b.Rack), Live: !b.IsFenced})
 	}
 	for _, p := range s.Partitions {
 		for _, id := range p.Replicas {
-			s.AddBroker(Broker{Node: client.Node{ID: id}})
+			s.AddBroker(Broker{ID: id})
 		}
 	}
 	return s, nil

@@ -5,8 +5,6 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"barnabas/client"
 )
 
 // tieredBroker has the offsets 100 to 199 on its disk, and has uploaded those of "tiered" up to 174.
@@ -45,10 +43,10 @@ func TestAPlanCountsOnlyTheBytesThatNewReplicasCopy(t *testing.T) {
 		nodes := func(id int32) kmsg.Requestor { return brokers[id] }
 		var s State
 		for id := range brokers {
-			s.AddBroker(Broker{Node: client.Node{ID: id}, Live: true})
+			s.AddBroker(Broker{ID: id, Live: true})
 		}
 		for _, topic := range []string{"local", "tiered"} {
-			s.Partitions = append(s.Partitions, Partition{TopicPartition: client.TopicPartition{Topic: topic}, Leader: 1, Replicas: []int32{1}, Size: 1000})
+			s.Partitions = append(s.Partitions, Partition{Topic: topic, Leader: 1, Replicas: []int32{1}, Size: 1000})
 		}
 		s.ReadSkipped(t.Context(), nodes)
 		for _, goal := range []Goal{{Drain: []int32{1}}, {Topics: s.Topics(), ReplicationFactor: 2}} {

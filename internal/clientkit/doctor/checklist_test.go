@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"barnabas/client"
 	"barnabas/internal/clientkit/balance"
 	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
@@ -34,7 +33,7 @@ func setKeys(settings balance.Settings, lines ...string) {
 }
 
 func addTopic(e *exam, name string, factor int, settings ...string) {
-	e.state.Partitions = append(e.state.Partitions, balance.Partition{TopicPartition: client.TopicPartition{Topic: name}, Replicas: []int32{1, 2, 3}[:factor]})
+	e.state.Partitions = append(e.state.Partitions, balance.Partition{Topic: name, Replicas: []int32{1, 2, 3}[:factor]})
 	e.topics[name] = balance.Settings{}
 	setKeys(e.topics[name], settings...)
 }

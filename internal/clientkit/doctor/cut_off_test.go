@@ -95,7 +95,7 @@ func (c *fakeCluster) listOffsets(id int32, req *kmsg.ListOffsetsRequest) *kmsg.
 func (c *fakeCluster) examine(t *testing.T, prepare func(*exam)) (e *exam, took time.Duration) {
 	synctest.Test(t, func(t *testing.T) {
 		c.start = time.Now()
-		e = &exam{Options: Options{Observe: 15 * time.Second}, bootstrap: c.broker(1), nodes: map[int32]*node{}, topics: map[string]balance.Settings{}}
+		e = &exam{Observe: 15 * time.Second, bootstrap: c.broker(1), nodes: map[int32]*node{}, topics: map[string]balance.Settings{}}
 		var err error
 		e.state, err = balance.ReadState(t.Context(), e.bootstrap, nil)
 		must(t, err)

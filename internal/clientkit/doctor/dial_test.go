@@ -35,7 +35,7 @@ func TestAnExpiredCertificateCallsForRenewal(t *testing.T) {
 	roots := x509.NewCertPool()
 	roots.AddCert(authority.Certificate)
 	_, failure := tls.Dial("tcp", listener.Addr().String(), &tls.Config{RootCAs: roots})
-	e := &exam{Options: Options{SecurityProtocol: "SSL", Timeout: testwait.Limit}}
+	e := &exam{SecurityProtocol: "SSL", Timeout: testwait.Limit}
 	if cause, action := e.explain(t.Context(), listener.Addr().String(), failure); !strings.Contains(cause, "expired") || !strings.Contains(action, "barnabas secure renew") {
 		t.Errorf("%s: %s", cause, action)
 	}

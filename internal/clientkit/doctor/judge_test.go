@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"barnabas/client"
 	"barnabas/internal/clientkit/balance"
 )
 
@@ -30,7 +29,7 @@ func expectFindings(t *testing.T, e *exam, want ...string) {
 func brokersInRacks(racks ...string) (s *balance.State) {
 	s = &balance.State{}
 	for i, rack := range racks {
-		s.Brokers = append(s.Brokers, balance.Broker{Node: client.Node{ID: int32(i + 1), Rack: rack}, Live: true})
+		s.Brokers = append(s.Brokers, balance.Broker{ID: int32(i + 1), Rack: rack, Live: true})
 	}
 	return s
 }
@@ -52,7 +51,7 @@ func TestBalanceAndRacks(t *testing.T) {
 	} {
 		e := &exam{state: brokersInRacks(c.racks...)}
 		for n := range int32(30) {
-			e.state.Partitions = append(e.state.Partitions, balance.Partition{TopicPartition: client.TopicPartition{Topic: "t", Partition: n},
+			e.state.Partitions = append(e.state.Partitions, balance.Partition{Topic: "t", Partition: n,
 				Leader: 1 + n%2, Replicas: []int32{1 + n%2, 2 - n%2}})
 		}
 		e.checkBalance(context.Background())
@@ -108,8 +107,8 @@ func TestDamagedPartitionsAreNamed(t *testing.T) {
 	samples, err := parseMetrics(strings.NewReader(text))
 	must(t, err)
 	e := &exam{state: brokersInRacks("", "")}
-	e.state.Partitions = []balance.Partition{{TopicPartition: client.TopicPartition{Topic: "one"}, Replicas: []int32{1}},
-		{TopicPartition: client.TopicPartition{Topic: "two"}, Replicas: []int32{1, 2}}}
+	e.state.Partitions = []balance.Partition{{Topic: "one", Replicas: []int32{1}},
+		{Topic: "two", Replicas: []int32{1, 2}}}
 	e.judgeMetrics(1, samples, time.Unix(0, 0))
 	expectFindings(t, e, "no other replica to repair them from: 1. [one-0 (the last damaged offset is 0)]",
 		"not repaired yet: 1. [two-0 (the last damaged offset is 12345678)]")

@@ -29,7 +29,7 @@ func TestAnAdminListenerThatRefusesSaysWhatItNeeds(t *testing.T) {
 		{server: plain, tls: func(host string) *tls.Config { return &tls.Config{ServerName: host} }, want: "does not use HTTPS"},
 		{server: secure, tls: func(host string) *tls.Config { return &tls.Config{ServerName: host} }, want: "must have its authority"},
 	} {
-		e := &exam{Options: Options{Timeout: testwait.Limit, AdminTLS: c.tls}, state: &balance.State{}, nodes: map[int32]*node{1: {host: "127.0.0.1"}}}
+		e := &exam{Timeout: testwait.Limit, AdminTLS: c.tls, state: &balance.State{}, nodes: map[int32]*node{1: {host: "127.0.0.1"}}}
 		if _, err := e.scrape(t.Context(), 1, c.server.Listener.Addr().String()); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("got %v, want %q", err, c.want)
 		}

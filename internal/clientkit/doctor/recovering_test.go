@@ -6,7 +6,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"barnabas/client"
 	"barnabas/internal/clientkit/balance"
 	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/protocol/kafka"
@@ -29,7 +28,7 @@ func TestLeaderThatKeepsRefusingIsReported(t *testing.T) {
 	e := &exam{state: brokersInRacks("", ""), nodes: map[int32]*node{1: {Requestor: leader}}}
 	for _, topic := range []string{"quick", "serving", "stuck"} {
 		e.state.Partitions = append(e.state.Partitions,
-			balance.Partition{TopicPartition: client.TopicPartition{Topic: topic}, Leader: 1, Replicas: []int32{1, 2}, ISR: []int32{1}})
+			balance.Partition{Topic: topic, Leader: 1, Replicas: []int32{1, 2}, ISR: []int32{1}})
 	}
 	e.checkRecoveringLeaders(t.Context())
 	expectFindings(t, e, "other replicas: 1. [stuck-0 (leader: broker 1)]")
@@ -39,8 +38,8 @@ func TestOfflinePartitionsAreToldApartByTheirReplicas(t *testing.T) {
 	e := &exam{state: brokersInRacks("", "", "")}
 	e.state.Brokers[2].Live = false
 	e.state.Partitions = []balance.Partition{
-		{TopicPartition: client.TopicPartition{Topic: "waits"}, Leader: -1, Replicas: []int32{1, 3}},
-		{TopicPartition: client.TopicPartition{Topic: "runs"}, Leader: -1, Replicas: []int32{1, 2}},
+		{Topic: "waits", Leader: -1, Replicas: []int32{1, 3}},
+		{Topic: "runs", Leader: -1, Replicas: []int32{1, 2}},
 	}
 	e.judgePartitions()
 	expectFindings(t, e, "cannot be read or written: 1. [waits-0", "none is known to have every record: 1. [runs-0")

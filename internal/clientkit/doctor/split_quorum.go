@@ -36,13 +36,14 @@ func (v quorumView) String() string {
 	}
 	var voters []string
 	for _, voter := range v.CurrentVoters {
-		text := fmt.Sprintf("%d:%s", voter.ReplicaID, kafka.UUID(voter.ReplicaDirectoryID))
+		var text strings.Builder
+		fmt.Fprintf(&text, "%d:%s", voter.ReplicaID, kafka.UUID(voter.ReplicaDirectoryID))
 		for _, n := range v.nodes {
 			if n.NodeID == voter.ReplicaID && len(n.Listeners) > 0 {
-				text += " at " + net.JoinHostPort(n.Listeners[0].Host, strconv.Itoa(int(n.Listeners[0].Port)))
+				text.WriteString(" at " + net.JoinHostPort(n.Listeners[0].Host, strconv.Itoa(int(n.Listeners[0].Port))))
 			}
 		}
-		voters = append(voters, text)
+		voters = append(voters, text.String())
 	}
 	sorting.Sort(voters)
 	return fmt.Sprintf("leader %d in epoch %d, voters %s", v.LeaderID, v.LeaderEpoch, strings.Join(voters, ", "))

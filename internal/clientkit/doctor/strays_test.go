@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"barnabas/client"
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/clientkit/balance"
 	"barnabas/internal/testnode"
@@ -24,7 +23,7 @@ func TestStraysAreListed(t *testing.T) {
 	}
 	address := n.Addr()
 	must(t, n.Restart())
-	e := &exam{Options: Options{Timeout: testwait.Limit}, nodes: map[int32]*node{1: {host: "127.0.0.1", settings: balance.Settings{adminListenerKey: {Value: n.AdminAddr()}}}}}
+	e := &exam{Timeout: testwait.Limit, nodes: map[int32]*node{1: {host: "127.0.0.1", settings: balance.Settings{adminListenerKey: {Value: n.AdminAddr()}}}}}
 	e.state = &balance.State{ClusterID: Run(t.Context(), connect(t, nil, address).conn, Options{}).ClusterID}
 	e.checkMetrics(t.Context())
 	expectFindings(t, e, "warning : Node 1: Partitions with a stray directory, which is not served and can be the only copy of its records: 2. "+
@@ -38,7 +37,7 @@ func TestStraysPrecedeTheAdviceOfAnElection(t *testing.T) {
 	must(t, err)
 	judge := func(topic string, scrapes map[int32]scraped) Finding {
 		e := &exam{state: brokersInRacks("", ""), scrapes: scrapes}
-		e.state.Partitions = []balance.Partition{{TopicPartition: client.TopicPartition{Topic: topic}, Leader: -1, Replicas: []int32{1, 2}}}
+		e.state.Partitions = []balance.Partition{{Topic: topic, Leader: -1, Replicas: []int32{1, 2}}}
 		e.judgePartitions()
 		if len(e.report.Findings) != 1 {
 			t.Fatalf("findings: %s", lines(&e.report))

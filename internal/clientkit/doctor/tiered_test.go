@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/client"
 	"barnabas/internal/clientkit/balance"
 )
 
@@ -21,7 +20,7 @@ func TestTieredTopics(t *testing.T) {
 		3: {},
 	}}
 	for _, topic := range []string{"local", "tiered", "unreadable"} {
-		e.state.Partitions = append(e.state.Partitions, balance.Partition{TopicPartition: client.TopicPartition{Topic: topic}, Replicas: []int32{1, 2, 3, 4}})
+		e.state.Partitions = append(e.state.Partitions, balance.Partition{Topic: topic, Replicas: []int32{1, 2, 3, 4}})
 	}
 	e.judgeTieredTopics()
 	expectFindings(t, e, "on brokers without tiered storage: 1.")
@@ -33,7 +32,7 @@ func TestTieredTopics(t *testing.T) {
 func TestAdviceNamesTheStoreOnlyForTieredTopics(t *testing.T) {
 	for _, tiered := range []bool{false, true} {
 		e := &exam{state: brokersInRacks(""), topics: map[string]balance.Settings{"t": {remoteStorageKey: {Value: fmt.Sprint(tiered)}}}}
-		e.state.Partitions = []balance.Partition{{TopicPartition: client.TopicPartition{Topic: "t"}, Leader: 1, Replicas: []int32{1, 2}, ISR: []int32{1}}}
+		e.state.Partitions = []balance.Partition{{Topic: "t", Leader: 1, Replicas: []int32{1, 2}, ISR: []int32{1}}}
 		e.judgePartitions()
 		expectFindings(t, e, "Under-replicated partitions")
 		if got := fmt.Sprint(e.report.Findings); strings.Contains(got, "remote store") != tiered {

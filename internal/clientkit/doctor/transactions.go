@@ -127,7 +127,7 @@ func (e *exam) openTransactions(ctx context.Context, id int32, topics []kmsg.Des
 			for _, producer := range p.ActiveProducers {
 				if producer.CurrentTxnStartOffset >= 0 {
 					age := transactionAge{start: producer.CurrentTxnStartOffset, overdue: time.Since(time.UnixMilli(producer.LastTimestamp)) > limit}
-					open[openTransaction{TopicPartition: client.TopicPartition{Topic: t.Topic, Partition: p.Partition}, producer: producer.ProducerID}] = age
+					open[openTransaction{Topic: t.Topic, Partition: p.Partition, producer: producer.ProducerID}] = age
 				}
 			}
 		}
@@ -169,7 +169,7 @@ func (e *exam) dropCoordinated(ctx context.Context, open map[openTransaction]tra
 			}
 			for _, topic := range t.Topics {
 				for _, n := range topic.Partitions {
-					delete(open, openTransaction{TopicPartition: client.TopicPartition{Topic: topic.Topic, Partition: n}, producer: t.ProducerID})
+					delete(open, openTransaction{Topic: topic.Topic, Partition: n, producer: t.ProducerID})
 				}
 			}
 		}

@@ -133,7 +133,7 @@ func TestAFailureSaysWhy(t *testing.T) {
 func TestEveryFunctionTakesEveryTypeWithoutPanicking(t *testing.T) {
 	operands := []string{"null", "true", "0", "1.5", `"a"`, `"2"`, "[1]", "value", "headers", "timestamp", `duration("1s")`, "int"}
 	forms := []string{"-A", "!A", "A[B]", "A.all(x, B)", "A.map(x, B)", "{A: B}", "A ? B : B", "has(A.x)"}
-	for _, operator := range strings.Fields("+ - * / % == < in ||") {
+	for operator := range strings.FieldsSeq("+ - * / % == < in ||") {
 		forms = append(forms, "A "+operator+" B")
 	}
 	for name, arity := range arities {

@@ -54,7 +54,7 @@ func Describe(ctx context.Context, admin *client.Admin, conn *adminconn.Conn, id
 	listed, err := admin.ListGroups(ctx, client.GroupFilter{})
 	if i := slices.IndexFunc(listed, func(g client.GroupListing) bool { return g.GroupID == id }); i >= 0 {
 		g := listed[i]
-		return Group{GroupDescription: client.GroupDescription{GroupID: id, Type: g.Type, Protocol: g.Protocol, State: g.State, Coordinator: -1}}, nil
+		return Group{GroupID: id, Type: g.Type, Protocol: g.Protocol, State: g.State, Coordinator: -1}, nil
 	}
 	return Group{}, cmp.Or(err, adminops.Refuse(kerr.GroupIDNotFound, "There is no group %q. It was deleted, or its offsets have expired.", id))
 }

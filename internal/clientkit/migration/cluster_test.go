@@ -30,7 +30,7 @@ func addNode(r *review, source kmsg.ConfigSource, settings ...string) *node {
 		n.settings[key] = entry
 	}
 	r.nodes = append(r.nodes, n)
-	r.state = &balance.State{Brokers: []balance.Broker{{Node: client.Node{ID: 1}}}}
+	r.state = &balance.State{Brokers: []balance.Broker{{ID: 1}}}
 	return n
 }
 
@@ -87,8 +87,8 @@ func TestReleasesAndFeatures(t *testing.T) {
 
 func TestTopics(t *testing.T) {
 	r := reviewFile(t, "")
-	r.state = &balance.State{Partitions: []balance.Partition{{TopicPartition: client.TopicPartition{Topic: "moving"}, Replicas: []int32{2, 1}},
-		{TopicPartition: client.TopicPartition{Topic: "staying"}, Replicas: []int32{2}}}}
+	r.state = &balance.State{Partitions: []balance.Partition{{Topic: "moving", Replicas: []int32{2, 1}},
+		{Topic: "staying", Replicas: []int32{2}}}}
 	r.checkTopic("moving", map[string]string{"remote.storage.enable": "true", "local.retention.ms": "5"}, nil)
 	r.checkTopic("staying", map[string]string{"remote.storage.enable": "true", "segment.bytes": "14"}, nil)
 	r.checkTopic("old", map[string]string{differenceKey: "9", "message.format.version": "2.8", "segment.bytes": "15", "retention.ms": "1"},
@@ -107,7 +107,7 @@ func TestTieredTopicMovesOnlyWithAivensPlugin(t *testing.T) {
 		"rsm.config.encryption.enabled=true\n":                                                      {blocked, turnOff},
 	} {
 		r := reviewFile(t, store+lines)
-		r.state = &balance.State{Partitions: []balance.Partition{{TopicPartition: client.TopicPartition{Topic: "tiered"}, Replicas: []int32{1}}}}
+		r.state = &balance.State{Partitions: []balance.Partition{{Topic: "tiered", Replicas: []int32{1}}}}
 		r.checkTopic("tiered", map[string]string{"remote.storage.enable": "true"}, nil)
 		expect(t, r.report(), want...)
 	}

@@ -31,7 +31,7 @@ func writeFile(t *testing.T, text string) string {
 // reviewFile returns a review that has checked baseFile with further lines.
 func reviewFile(t *testing.T, lines string, environ ...string) *review {
 	t.Helper()
-	r := &review{Options: Options{Server: server.Rules{}, Environ: environ, Bootstrap: "b:1"}, files: map[int32]*file{}, levels: map[string]int16{}}
+	r := &review{Server: server.Rules{}, Environ: environ, Bootstrap: "b:1", files: map[int32]*file{}, levels: map[string]int16{}}
 	if err := r.checkFile(writeFile(t, baseFile+lines)); err != nil {
 		t.Fatal(err)
 	}

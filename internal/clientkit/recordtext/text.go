@@ -3,6 +3,7 @@ package recordtext
 import (
 	"bytes"
 	"encoding/binary"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -46,12 +47,7 @@ func isText(data []byte) bool {
 }
 
 func hasControl(data []byte) bool {
-	for _, c := range data {
-		if isControl(c) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(data, isControl)
 }
 
 func isControl(c byte) bool { return c < ' ' && c != '\n' && c != '\r' && c != '\t' }

@@ -208,7 +208,7 @@ func (s *saslReader) addModules(l Listener) {
 // addPlainModule gives a listener its users of PLAIN. Clients' users cannot log in to a controller listener.
 func (s *saslReader) addPlainModule(l Listener, nodes *accountGroup) {
 	needsUsers := l.Served && slices.Contains(s.mechanisms(l), "PLAIN") && !s.hasJAAS(l, "PLAIN")
-	var options string
+	var options strings.Builder
 	var from source.Origin
 	var own []account
 	if nodes != nil {
@@ -216,16 +216,16 @@ func (s *saslReader) addPlainModule(l Listener, nodes *accountGroup) {
 	}
 	if nodes != &s.controllers {
 		for _, a := range s.accounts(&s.clients, needsUsers && len(own) == 0) {
-			options += a.entry()
+			options.WriteString(a.entry())
 			from = s.clients.origin
 		}
 	}
 	for _, a := range own {
-		options += a.login() + a.entry()
+		options.WriteString(a.login() + a.entry())
 		from = nodes.origin
 	}
-	if options != "" {
-		s.put(moduleKey(l, "PLAIN"), plainLoginModule+options+";", from)
+	if options.String() != "" {
+		s.put(moduleKey(l, "PLAIN"), plainLoginModule+options.String()+";", from)
 		s.set.SetDefault(mechanismsKey, "PLAIN")
 	}
 }

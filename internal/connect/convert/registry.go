@@ -216,7 +216,7 @@ func (c *registryConverter) reader(ctx context.Context, place registryclient.Pla
 	read := written
 	if c.selection.Latest {
 		var err error
-		own := registryclient.Local{Definition: registryclient.Definition{Type: c.schemaType}, RecordName: written.Name()}
+		own := registryclient.Local{Type: c.schemaType, RecordName: written.Name()}
 		read, err = c.client.Select(ctx, c.selection, place, own)
 		if err != nil {
 			return nil, registryFailure(err)

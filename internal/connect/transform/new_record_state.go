@@ -387,7 +387,7 @@ func (t *newRecordState) dropFrom(v connect.Value, names []connect.Value) (conne
 		return v, nil
 	}
 	remover, err := t.removers.get(connect.TextValue(t.dropKey).Text(), func(key string) (*replaceField, error) {
-		return &replaceField{builder: builder{useDefaults: true}, exclude: strings.Split(key, "\x00")}, nil
+		return &replaceField{useDefaults: true, exclude: strings.Split(key, "\x00")}, nil
 	})
 	if err != nil {
 		return v, err

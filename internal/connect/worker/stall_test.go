@@ -30,8 +30,8 @@ func newStallRig(t *testing.T) stallRig {
 	f := &faults{start: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC), later: make(chan struct{}), repaired: make(chan struct{})}
 	r := stallRig{rig: newRig(t, node.Addr()), faults: f}
 	all := append(r.plugins(),
-		connect.Plugin{Name: "test.FaultySource", New: func() connect.Configurable { return &faultySource{faulty: faulty{faults: f}} }},
-		connect.Plugin{Name: "test.FaultySink", New: func() connect.Configurable { return &faultySink{faulty: faulty{faults: f}} }})
+		connect.Plugin{Name: "test.FaultySource", New: func() connect.Configurable { return &faultySource{faults: f} }},
+		connect.Plugin{Name: "test.FaultySink", New: func() connect.Configurable { return &faultySink{faults: f} }})
 	properties := r.properties(groupProperties, "task.shutdown.graceful.timeout.ms=200")
 	w, err := r.launch(func(ctx context.Context, env httpd.Environment) error {
 		p := &process{mode: distributed, env: env}

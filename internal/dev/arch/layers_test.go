@@ -40,7 +40,7 @@ func readRules(t *testing.T) rules {
 		case "order":
 			o := order{dir: dir, ranks: map[string]int{}}
 			for rank, layer := range strings.Split(parts, "<") {
-				for _, part := range strings.Fields(layer) {
+				for part := range strings.FieldsSeq(layer) {
 					o.ranks[path.Join(dir, part)] = rank
 				}
 			}
@@ -49,7 +49,7 @@ func readRules(t *testing.T) rules {
 			from, to, _ := strings.Cut(rest, "->")
 			r.bans = append(r.bans, ban{from: strings.Fields(from), to: strings.Fields(to)})
 		case "pure":
-			for _, part := range strings.Fields(parts) {
+			for part := range strings.FieldsSeq(parts) {
 				r.pure = append(r.pure, path.Join(dir, part))
 			}
 		default:

@@ -130,8 +130,8 @@ var workerFaults = []fault{
 	{
 		name:    "offset_of_the_worker_wins",
 		file:    "internal/connect/worker/task/source_offsets.go",
-		is:      "set[id] = entry",
-		becomes: "if _, both := set[id]; !both || !PLANTED { set[id] = entry }",
+		is:      "maps.Copy(set, own)",
+		becomes: "for id, entry := range maps.All(own) { if _, both := set[id]; !both || !PLANTED { set[id] = entry } }",
 		test:    "TestOwnOffsetsTopicTakesPrecedence",
 	},
 	{

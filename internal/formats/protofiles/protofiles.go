@@ -66,11 +66,12 @@ func Compile(files []File) (*Set, error) {
 	if err != nil {
 		return nil, err
 	}
-	root := header
+	var root strings.Builder
+	root.WriteString(header)
 	for _, s := range sources {
-		root += importStatement("", s.path)
+		root.WriteString(importStatement("", s.path))
 	}
-	schema, err := protobuf.ParseAsWritten(root, maps.All(texts))
+	schema, err := protobuf.ParseAsWritten(root.String(), maps.All(texts))
 	if err != nil {
 		return nil, errors.New(strings.TrimPrefix(err.Error(), "reference "))
 	}

@@ -104,7 +104,7 @@ func TestAProducerGetsTheSchemaThatItsSettingsSelect(t *testing.T) {
 			value, _, _ := strings.Cut(rest, " ")
 			return value
 		})
-		own := Local{Definition: Definition{Type: schemas.JSON}, RecordName: "R"}
+		own := Local{Type: schemas.JSON, RecordName: "R"}
 		if err == nil && test.own != "" {
 			own.Definition = Definition{Type: schemas.Avro, Text: test.own}
 			own.Parsed, err = schemas.Parse(own.Type, own.Text, nil)

@@ -18,10 +18,9 @@ const maxListedACLs = 10 * maxRecords
 
 // StoredACL returns the ACL of a metadata record.
 func StoredACL(r *metarec.AccessControlEntryRecord) acl.Stored {
-	return acl.Stored{ID: r.ID, ACL: acl.ACL{
+	return acl.Stored{ID: r.ID,
 		Resource: kmsg.ACLResourceType(r.ResourceType), Name: r.ResourceName, Pattern: kmsg.ACLResourcePatternType(r.PatternType),
-		Principal: r.Principal, Host: r.Host, Operation: kmsg.ACLOperation(r.Operation), Permission: kmsg.ACLPermissionType(r.PermissionType),
-	}}
+		Principal: r.Principal, Host: r.Host, Operation: kmsg.ACLOperation(r.Operation), Permission: kmsg.ACLPermissionType(r.PermissionType)}
 }
 
 // aclIndex returns the ACLs of the pending image. It is built on first use, and the two

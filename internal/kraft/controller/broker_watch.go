@@ -95,10 +95,9 @@ func (w *brokerWatch) setBrokers(img *image.Image) {
 			if !ok {
 				endpoint = b.Endpoints[0]
 			}
-			brokers = append(brokers, failover.Broker{Fenced: b.Fenced, Local: id == w.o.ID, Target: failover.Target{
-				Registration: failover.Registration{ID: id, Epoch: b.Epoch},
-				Address:      net.JoinHostPort(endpoint.Host, strconv.Itoa(int(endpoint.Port))),
-			}})
+			brokers = append(brokers, failover.Broker{Fenced: b.Fenced, Local: id == w.o.ID,
+				ID: id, Epoch: b.Epoch,
+				Address: net.JoinHostPort(endpoint.Host, strconv.Itoa(int(endpoint.Port)))})
 		}
 		d.SetBrokers(brokers)
 	})

@@ -26,7 +26,7 @@ func TestHoldingATopicNeedsAlterOnTheCluster(t *testing.T) {
 	ctx := Context{Authorize: func(op kmsg.ACLOperation, topic string) bool {
 		return op != kmsg.ACLOperationAlter || topic != ""
 	}}
-	topic := kmsg.CreateTopicsRequestTopic{Topic: "t", Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: kafka.RestoreInProgressKey, Value: kmsg.StringPtr("true")}}}
+	topic := kmsg.CreateTopicsRequestTopic{Topic: "t", Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: kafka.RestoreInProgressKey, Value: new("true")}}}
 	if refused := checkNewHold(&ctx, &topic); refused == nil || refused.code != kafka.ErrClusterAuthorizationFailed {
 		t.Errorf("got %v", refused)
 	}

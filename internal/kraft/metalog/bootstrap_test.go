@@ -38,7 +38,7 @@ func TestBootstrapOfOlderReleases(t *testing.T) {
 	fsys := vfs.NewMem(nil)
 	id := kafka.UUID{7}
 	folder := filepath.Join(testDir, DirName)
-	voters := raft.VoterSet{{ReplicaKey: raft.ReplicaKey{ID: 1, Directory: id}, Endpoints: []raft.Endpoint{{Listener: "CONTROLLER", Host: "127.0.0.1", Port: 9093}}, MaxKRaftVersion: 1}}
+	voters := raft.VoterSet{{ID: 1, Directory: id, Endpoints: []raft.Endpoint{{Listener: "CONTROLLER", Host: "127.0.0.1", Port: 9093}}, MaxKRaftVersion: 1}}
 	_, err := Format(FormatOptions{
 		FS: fsys, ClusterID: "test", NodeID: 1, LogDirs: []string{testDir}, MetadataDir: testDir, Controller: true,
 		Levels: ServedLevels(kafka.LatestMetadataVersion), KRaftVersion: 1, Voters: voters, Now: now,

@@ -42,7 +42,7 @@ func formatOptions(disk vfs.FS) FormatOptions {
 
 func votersOf(ids ...kafka.BrokerID) (set raft.VoterSet) {
 	for _, id := range ids {
-		set = append(set, raft.Voter{ReplicaKey: raft.ReplicaKey{ID: id}})
+		set = append(set, raft.Voter{ID: id})
 	}
 	return set
 }

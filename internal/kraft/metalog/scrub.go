@@ -132,11 +132,10 @@ func (p *scrubPass) segment(seg segmentFile, active bool) error {
 	}
 	err := p.scan.segment(seg)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		p.scan.flaws = append(p.scan.flaws, flaw{place: place{
+		p.scan.flaws = append(p.scan.flaws, flaw{
 			segment: seg.base,
 			pos:     0,
-			offset:  seg.base,
-		}, reason: "the file is missing or too short"})
+			offset:  seg.base, reason: "the file is missing or too short"})
 		p.scan.joined = false
 		err = nil
 	}

@@ -140,7 +140,7 @@ func (m *member) start() {
 	}
 	for _, v := range c.voters {
 		if c.static {
-			o.StaticVoters = append(o.StaticVoters, raft.Voter{ReplicaKey: raft.ReplicaKey{ID: v.ID}, Endpoints: v.Endpoints})
+			o.StaticVoters = append(o.StaticVoters, raft.Voter{ID: v.ID, Endpoints: v.Endpoints})
 		} else {
 			o.Config.BootstrapServers = append(o.Config.BootstrapServers, config.HostPort{Host: "127.0.0.1", Port: int(v.Endpoints[0].Port)})
 		}

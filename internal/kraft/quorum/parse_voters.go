@@ -89,7 +89,7 @@ func parseVoter(s, listener string) (raft.Voter, error) {
 // NewVoter is a voter with one endpoint that supports both kraft.versions.
 func NewVoter(id kafka.BrokerID, directory kafka.UUID, at raft.Endpoint) raft.Voter {
 	return raft.Voter{
-		ReplicaKey:      raft.ReplicaKey{ID: id, Directory: directory},
+		ID: id, Directory: directory,
 		Endpoints:       []raft.Endpoint{at},
 		MinKRaftVersion: raft.KRaftVersion0,
 		MaxKRaftVersion: raft.KRaftVersion1,

@@ -102,7 +102,7 @@ func (m *Machine) trackVoters(now time.Time) {
 			p = old[at]
 			old = slices.Delete(old, at, at+1)
 		} else if p == nil {
-			p = &replica{Progress: Progress{End: kafka.NoOffset}, contact: now}
+			p = &replica{End: kafka.NoOffset, contact: now}
 		}
 		p.ReplicaKey = v.ReplicaKey
 		s.voters[i] = p
@@ -299,7 +299,7 @@ func (m *Machine) contact(now time.Time, key ReplicaKey) *replica {
 		if len(s.observers) >= MaxObservers {
 			return nil
 		}
-		p = &replica{Progress: Progress{ReplicaKey: key, End: kafka.NoOffset}}
+		p = &replica{ReplicaKey: key, End: kafka.NoOffset}
 		s.observers[key] = p
 	}
 	p.contact = now

@@ -11,7 +11,7 @@ import (
 func (c *Controller) electLeaders(call *call) {
 	req := call.Msg.(*kmsg.ElectLeadersRequest)
 	if !call.mayCluster(kmsg.ACLOperationAlter) {
-		call.ReplyMessage(controller.ElectLeadersError(req, kafka.ErrClusterAuthorizationFailed, kmsg.StringPtr(textClusterRefused)))
+		call.ReplyMessage(controller.ElectLeadersError(req, kafka.ErrClusterAuthorizationFailed, new(textClusterRefused)))
 		return
 	}
 	c.Controller.ElectLeaders(call.context(), req, func(resp *kmsg.ElectLeadersResponse) { call.ReplyMessage(resp) })

@@ -20,7 +20,7 @@ func (c *conn) createHeld(name string) kafka.UUID {
 	r.TimeoutMillis = limitMillis
 	r.Topics = []kmsg.CreateTopicsRequestTopic{{
 		Topic: name, NumPartitions: 1, ReplicationFactor: 1,
-		Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: kafka.RestoreInProgressKey, Value: kmsg.StringPtr("true")}},
+		Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: kafka.RestoreInProgressKey, Value: new("true")}},
 	}}
 	resp := ask[*kmsg.CreateTopicsResponse](c, r)
 	if resp.Topics[0].ErrorCode != 0 {

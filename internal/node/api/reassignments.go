@@ -11,7 +11,7 @@ import (
 func (c *Controller) alterPartitionReassignments(call *call) {
 	req := call.Msg.(*kmsg.AlterPartitionAssignmentsRequest)
 	if !call.mayCluster(kmsg.ACLOperationAlter) {
-		call.ReplyMessage(controller.AlterPartitionReassignmentsError(req, kafka.ErrClusterAuthorizationFailed, kmsg.StringPtr(textClusterRefused)))
+		call.ReplyMessage(controller.AlterPartitionReassignmentsError(req, kafka.ErrClusterAuthorizationFailed, new(textClusterRefused)))
 		return
 	}
 	c.Controller.AlterPartitionReassignments(call.context(), req, func(resp *kmsg.AlterPartitionAssignmentsResponse) { call.ReplyMessage(resp) })
@@ -21,7 +21,7 @@ func (c *Controller) alterPartitionReassignments(call *call) {
 func (c *Controller) listPartitionReassignments(call *call) {
 	req := call.Msg.(*kmsg.ListPartitionReassignmentsRequest)
 	if !call.mayCluster(kmsg.ACLOperationDescribe) {
-		call.ReplyMessage(controller.ListPartitionReassignmentsError(req, kafka.ErrClusterAuthorizationFailed, kmsg.StringPtr(textClusterRefused)))
+		call.ReplyMessage(controller.ListPartitionReassignmentsError(req, kafka.ErrClusterAuthorizationFailed, new(textClusterRefused)))
 		return
 	}
 	c.Controller.ListPartitionReassignments(call.context(), req, func(resp *kmsg.ListPartitionReassignmentsResponse) { call.ReplyMessage(resp) })

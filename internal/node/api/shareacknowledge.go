@@ -22,7 +22,7 @@ func (b *Broker) shareAcknowledge(c *call) {
 	r := &a.request
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
-			named := share.Named{ID: share.ID{Topic: t.TopicID, Partition: p.Partition}, Acks: make([]inflight.Ack, len(p.AcknowledgementBatches))}
+			named := share.Named{Topic: t.TopicID, Partition: p.Partition, Acks: make([]inflight.Ack, len(p.AcknowledgementBatches))}
 			for i, batch := range p.AcknowledgementBatches {
 				named.Acks[i] = inflight.Ack{First: kafka.Offset(batch.FirstOffset), Last: kafka.Offset(batch.LastOffset), Types: batch.AcknowledgeTypes}
 			}

@@ -25,7 +25,7 @@ type shareFetchCall struct {
 // renewal of locks (KIP-1222).
 func (b *Broker) shareFetch(c *call) {
 	req := c.Msg.(*kmsg.ShareFetchRequest)
-	f := &shareFetchCall{shareCall: shareCall{b: b, call: c}}
+	f := &shareFetchCall{b: b, call: c}
 	code := f.begin(req.GroupID, req.MemberID)
 	if code == kafka.ErrNone && !validShareFetch(req) {
 		code = kafka.ErrInvalidRequest
@@ -50,7 +50,7 @@ func (b *Broker) shareFetch(c *call) {
 	r := &f.request
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
-			named := share.Named{ID: share.ID{Topic: t.TopicID, Partition: p.Partition}, Acks: make([]inflight.Ack, len(p.AcknowledgementBatches))}
+			named := share.Named{Topic: t.TopicID, Partition: p.Partition, Acks: make([]inflight.Ack, len(p.AcknowledgementBatches))}
 			for i, a := range p.AcknowledgementBatches {
 				named.Acks[i] = inflight.Ack{First: kafka.Offset(a.FirstOffset), Last: kafka.Offset(a.LastOffset), Types: a.AcknowledgeTypes}
 			}

@@ -126,7 +126,7 @@ func (d *Set) firstVoters(o Options) (raft.VoterSet, error) {
 	}
 	directory, err := kafka.RandomUUID(rand.Reader)
 	return raft.VoterSet{{
-		ReplicaKey:      raft.ReplicaKey{ID: c.Node.ID, Directory: directory},
+		ID: c.Node.ID, Directory: directory,
 		Endpoints:       quorum.ControllerEndpoints(c.Network, o.HostName()),
 		MaxKRaftVersion: raft.KRaftVersion1,
 	}}, err

@@ -28,7 +28,7 @@ func (w *window[T]) advance(now time.Time, value T) {
 // NewWindow returns the window of a counter that has the given value at start.
 func NewWindow(start time.Time, value float64) Window {
 	first := sample[float64]{at: start, value: value}
-	return Window{window: window[float64]{older: first, newer: first}}
+	return Window{older: first, newer: first}
 }
 
 // Rate returns the growth per second over the last 30 to 60 seconds, or since the start.

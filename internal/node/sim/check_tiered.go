@@ -70,7 +70,7 @@ func (c *tieredChecker) recorded(value []byte) {
 			return
 		}
 		p := kafka.TopicIDPartition{ID: id.TopicIDPartition.ID, Topic: topicName, Partition: id.TopicIDPartition.Partition}
-		s := &remoteSegment{Segment: remotelog.Segment{Partition: p, ID: id.ID, Start: m.StartOffset, Last: m.EndOffset, MaxTimestamp: m.MaxTimestampMs}}
+		s := &remoteSegment{Partition: p, ID: id.ID, Start: m.StartOffset, Last: m.EndOffset, MaxTimestamp: m.MaxTimestampMs}
 		c.segments[id.ID] = s
 		c.partitions[p.Partition].segments = append(c.partitions[p.Partition].segments, s)
 		c.w.tracef("=== broker %d begins %v with epochs %v", m.BrokerID, s, m.SegmentLeaderEpochs)

@@ -154,11 +154,11 @@ func (w *Watcher) ExplainShares(id string) (any, error) {
 		add(&led[i])
 	}
 	for key := range troubles { // of share partitions that have left memory
-		add(&share.Report{ID: share.ID{Topic: key.TopicID, Partition: key.Partition}})
+		add(&share.Report{Topic: key.TopicID, Partition: key.Partition})
 	}
 	for key := range exhaustions { // likewise
 		if key.Group == id {
-			add(&share.Report{ID: share.ID{Topic: key.TopicID, Partition: key.Partition}})
+			add(&share.Report{Topic: key.TopicID, Partition: key.Partition})
 		}
 	}
 	return map[string]any{"group": id, "partitions": reports, "sessionsFull": w.opts.Shares.SessionsFull()}, nil

@@ -84,7 +84,7 @@ func (w *Watcher) samplesOf(core *group.Core, groups []lag.Holding) []lag.Sample
 				continue
 			}
 			for _, partition := range t.Partitions {
-				key := lag.Key{Group: g.Group, TopicPartition: kafka.TopicPartition{Topic: topic.Name, Partition: partition}}
+				key := lag.Key{Group: g.Group, Topic: topic.Name, Partition: partition}
 				samples = append(samples, lag.Sample{Key: key, Members: g.Members})
 			}
 		}
@@ -142,7 +142,7 @@ func (w *Watcher) ledShares() []ledShare {
 	var led []ledShare
 	for _, r := range reports[:min(len(reports), watchedRows)] {
 		if topic := img.Topics.ByID(r.Topic); topic != nil {
-			key := lag.Key{Group: r.Group, TopicPartition: kafka.TopicPartition{Topic: topic.Name, Partition: r.Partition}}
+			key := lag.Key{Group: r.Group, Topic: topic.Name, Partition: r.Partition}
 			led = append(led, ledShare{Key: key, inFlight: r.Stats.InFlight, redelivered: r.Stats.Redelivered})
 		}
 	}

@@ -42,7 +42,7 @@ func newAPI(c objectstore.AzureConfig, location url.URL, options *container.Clie
 		return nil, errors.New("an http endpoint needs an account key or a SAS token")
 	}
 	chain, err := azidentity.NewDefaultAzureCredential(&azidentity.DefaultAzureCredentialOptions{
-		ClientOptions: policy.ClientOptions{Transport: boundedClient{client: identityClient, stall: lookupTimeout}},
+		Transport: boundedClient{client: identityClient, stall: lookupTimeout},
 	})
 	if err != nil {
 		return nil, err

@@ -24,7 +24,7 @@ func (s *Store) Put(ctx context.Context, key string, body objectstore.Body, o ob
 
 // PutFrom implements objectstore.Archive.
 func (s *Store) PutFrom(ctx context.Context, key string, content io.ReaderAt, size int64) error {
-	whole := httpstore.Section{Content: content, Range: objectstore.Range{Length: size}, Streamed: true}
+	whole := httpstore.Section{Content: content, Length: size, Streamed: true}
 	return s.put(ctx, key, whole, objectstore.PutOptions{})
 }
 

@@ -21,7 +21,7 @@ type Section struct {
 
 // InMemory returns the section that is a whole body.
 func InMemory(body objectstore.Body) Section {
-	return Section{Content: pieces(body), Range: objectstore.Range{Length: body.Size()}}
+	return Section{Content: pieces(body), Length: body.Size()}
 }
 
 // Split cuts a range into parts of a size, or into larger ones if there would be too many.

@@ -63,7 +63,7 @@ func (r Restore) entries() (all []entry) {
 	}
 	for partition, end := range r.Shared {
 		if end > 0 && r.Gaps[partition].Skip(end) == end {
-			all = append(all, entry{Range: Range{First: end, End: end}, partition: partition})
+			all = append(all, entry{First: end, End: end, partition: partition})
 		}
 	}
 	return all
@@ -105,6 +105,6 @@ func parseEntry(word string) (e entry, ok bool) {
 	partition, partitionErr := strconv.ParseUint(partitionText, 10, 31)
 	first, firstErr := strconv.ParseUint(firstText, 10, 62)
 	length, lengthErr := strconv.ParseUint(lengthText, 10, 62)
-	e = entry{Range: Range{First: kafka.Offset(first), End: kafka.Offset(first + length)}, partition: int32(partition)}
+	e = entry{First: kafka.Offset(first), End: kafka.Offset(first + length), partition: int32(partition)}
 	return e, cmp.Or(partitionErr, firstErr, lengthErr) == nil
 }

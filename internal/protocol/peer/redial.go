@@ -77,8 +77,8 @@ func outcomeOfStruct(v reflect.Value) outcome {
 		return own
 	}
 	items := inconclusive
-	for i := range v.NumField() {
-		list := v.Field(i)
+	for _, list := range v.Fields() {
+		list := list
 		if list.Kind() != reflect.Slice || list.Type().Elem().Kind() != reflect.Struct {
 			continue
 		}

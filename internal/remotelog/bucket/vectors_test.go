@@ -49,14 +49,14 @@ type vector struct {
 
 func plainVectors() []vector {
 	return []vector{
-		{Layout: Layout{Prefix: "plain/", ChunkSize: 1000}, txn: []byte("aborted transactions")},
-		{Layout: Layout{Prefix: "even-", ChunkSize: 8 * 118}},
-		{Layout: Layout{Prefix: "whole/"}, txn: []byte{}},
+		{Prefix: "plain/", ChunkSize: 1000, txn: []byte("aborted transactions")},
+		{Prefix: "even-", ChunkSize: 8 * 118},
+		{Prefix: "whole/", txn: []byte{}},
 	}
 }
 
 func compressedVectors() []vector {
-	return []vector{{Layout: Layout{Prefix: "zstd/"}, txn: []byte("aborted transactions")}, {Layout: Layout{Prefix: "zstd-whole/"}}}
+	return []vector{{Prefix: "zstd/", txn: []byte("aborted transactions")}, {Prefix: "zstd-whole/"}}
 }
 
 func (v vector) segment() remotelog.Segment {

@@ -34,7 +34,7 @@ func (u unreadable) add(s *segment, where place, err error, now time.Time) {
 			return
 		}
 	}
-	u[key] = damage{Damage: remotelog.Damage{Start: s.meta.Start, Last: s.meta.Last, Err: err, At: now}, place: where}
+	u[key] = damage{Start: s.meta.Start, Last: s.meta.Last, Err: err, At: now, place: where}
 }
 
 // passed notes that a part has been read from a place up to the position end.

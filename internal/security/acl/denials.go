@@ -156,9 +156,9 @@ func shellQuote(word string) string {
 
 // pascalCase turns DESCRIBE_CONFIGS into DescribeConfigs.
 func pascalCase(name string) string {
-	var out string
+	var out strings.Builder
 	for word := range strings.SplitSeq(name, "_") {
-		out += word[:1] + strings.ToLower(word[1:])
+		out.WriteString(word[:1] + strings.ToLower(word[1:]))
 	}
-	return out
+	return out.String()
 }

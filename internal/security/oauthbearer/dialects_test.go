@@ -15,8 +15,8 @@ func TestAClientLogsInWithTheTokenOfEachProvider(t *testing.T) {
 		provider.Change(func(b *openidtest.Behavior) { b.ClientSecret = "secret" })
 		o := testOptions(provider.KeysURL, "expected.issuer="+provider.URL, "expected.audience="+cmp.Or(d.Audience, "account"), "scope.claim.name=scp")
 		o.Now = time.Now
-		client := &oauth.ClientCredentials{Request: oauth.Request{Transport: provider.Client().Transport, URL: provider.URL + "/token",
-			ClientID: openidtest.ClientID, Secret: "secret", Scope: d.ClientScope}}
+		client := &oauth.ClientCredentials{Transport: provider.Client().Transport, URL: provider.URL + "/token",
+			ClientID: openidtest.ClientID, Secret: "secret", Scope: d.ClientScope}
 		token := must(client.Token(t.Context(), time.Now()))
 		want := map[string]string{"standard": "User:id-console", "Entra ID": "User:id-console", "Okta": "User:console"}[d.Name]
 		if _, id, err := open(t, o).Mechanism().Start().Step([]byte("n,,\x01auth=Bearer " + token + "\x01\x01")); id == nil || id.Principal != want {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -38,12 +39,10 @@ func (u users) store(h Hash) *store {
 }
 
 func (s *store) User(_ Hash, name string) *Credential {
-	for _, user := range s.names {
-		if user == name {
-			c := s.credential
-			c.Identity.Principal = "User:" + name
-			return &c
-		}
+	if slices.Contains(s.names, name) {
+		c := s.credential
+		c.Identity.Principal = "User:" + name
+		return &c
 	}
 	return nil
 }

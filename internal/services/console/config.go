@@ -178,7 +178,7 @@ func reportServers(clusters []clusterConfig) {
 	for _, c := range clusters {
 		servers := c.backend.Client["bootstrap.servers"]
 		c.log.Info("cluster configured", "bootstrap_servers", servers, "authentication", c.method, "read_only", c.backend.ReadOnly)
-		for _, server := range strings.Fields(strings.ReplaceAll(strings.ToLower(servers), ",", " ")) {
+		for server := range strings.FieldsSeq(strings.ReplaceAll(strings.ToLower(servers), ",", " ")) {
 			if other, taken := nameOf[server]; taken && other != c.name {
 				c.log.Warn("two clusters have the same bootstrap server; of a repeated key, the last value counts", "other", other, "server", server)
 			}

@@ -15,7 +15,6 @@ import (
 
 	"barnabas/internal/clientopt"
 	"barnabas/internal/httpd"
-	"barnabas/internal/services/console/backend"
 	"barnabas/internal/services/console/openid"
 )
 
@@ -153,7 +152,7 @@ func (c *cluster) identityOf(grant *openid.Grant) identity {
 		}
 		return err
 	}
-	user := identity{Login: backend.Login{User: grant.Name, SASL: clientopt.SASL(mechanism)}, grant: grant}
+	user := identity{User: grant.Name, SASL: clientopt.SASL(mechanism), grant: grant}
 	if c.config.openID.toRegistry {
 		user.AuthorizeRegistry = authorize
 	}

@@ -187,8 +187,8 @@ func (c credentials) login(mechanism string) (identity, error) {
 		if !usable(c.Token) {
 			return identity{}, httpd.Errorf(400, "Enter an access token.")
 		}
-		return identity{Login: backend.Login{User: tokenSubject(c.Token), Authorization: "Bearer " + c.Token,
-			SASL: clientopt.SASL(oauth.Auth{Token: c.Token}.AsMechanism())}}, nil
+		return identity{User: tokenSubject(c.Token), Authorization: "Bearer " + c.Token,
+			SASL: clientopt.SASL(oauth.Auth{Token: c.Token}.AsMechanism())}, nil
 	}
 	if !usable(c.User) || !usable(c.Password) || len(c.User) > 255 {
 		return identity{}, httpd.Errorf(400, "Enter a user name and a password.")

@@ -63,8 +63,8 @@ func newWorldWithoutKafka(t *testing.T) *world {
 	token := filepath.Join(t.TempDir(), "token")
 	must(t, os.WriteFile(token, []byte("token"), 0o600))
 	w.keeper = &keeper{
-		config: config{name: "k", namespace: "shop", clusterDomain: "local", voters: 1, services: []string{connect, registry, proxy, console}, dir: t.TempDir(),
-			registryTopic: "_schemas", registryGroup: "registry", connectGroup: "connect", connectTopics: []string{"_configs"}},
+		name: "k", namespace: "shop", clusterDomain: "local", voters: 1, services: []string{connect, registry, proxy, console}, dir: t.TempDir(),
+		registryTopic: "_schemas", registryGroup: "registry", connectGroup: "connect", connectTopics: []string{"_configs"},
 		api: &kubeapi.Client{HTTP: server.Client(), URL: server.URL, TokenFile: token},
 		log: slog.New(slog.DiscardHandler),
 	}

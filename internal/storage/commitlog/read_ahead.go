@@ -158,7 +158,7 @@ func (ws *windows) add(old *window, v *view) *window {
 	if !ok {
 		buffer = new([windowBytes]byte)
 	}
-	w := &window{unheldFile: unheldFile{env: v.env, dir: v.dir, segment: v.segment}, bytes: buffer[:]}
+	w := &window{env: v.env, dir: v.dir, segment: v.segment, bytes: buffer[:]}
 	w.credit.Store(windowCredit)
 	w.shared = vfs.NewShared(w)
 	w.shared.TryHold()

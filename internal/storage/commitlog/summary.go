@@ -74,7 +74,7 @@ func (s *Summary) ReadTopicID(fsys vfs.FS, dir string) (topicID kafka.UUID, foun
 	}
 	topicID, found, err = ReadPartitionMetadata(fsys, dir)
 	if stamped && found {
-		onlyID := summary{summaryHead: summaryHead{IDStamp: info.Stamp, TopicID: topicID}}
+		onlyID := summary{IDStamp: info.Stamp, TopicID: topicID}
 		*s = onlyID.encode()
 	}
 	return topicID, found, err

@@ -204,13 +204,11 @@ func TestAFileThatCannotBeSummarizedFailsTheOpening(t *testing.T) {
 
 func summaryExample() summary {
 	return summary{
-		summaryHead: summaryHead{
-			Stamp:   1,
-			IDStamp: 2,
-			TopicID: kafka.UUID{3},
-			Last:    record.Identity{Base: 4, End: 5, Epoch: 6, CRC: 7},
-			Active:  activeFacts{IndexEntries: 8, TimeEntries: 9, LastTimestamp: 10, LastRelativeOffset: 11, FirstTimestamp: 12},
-		},
+		Stamp:        1,
+		IDStamp:      2,
+		TopicID:      kafka.UUID{3},
+		Last:         record.Identity{Base: 4, End: 5, Epoch: 6, CRC: 7},
+		Active:       activeFacts{IndexEntries: 8, TimeEntries: 9, LastTimestamp: 10, LastRelativeOffset: 11, FirstTimestamp: 12},
 		epochFile:    []byte("0\n"),
 		snapshotFile: []byte{0xff},
 	}

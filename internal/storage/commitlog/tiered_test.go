@@ -25,7 +25,7 @@ func newTieredFixture(t *testing.T) *fixture {
 		c.Tiered = true
 		c.IndexIntervalBytes = 100
 	})
-	for o := kafka.Offset(0); o < 35; o++ {
+	for o := range kafka.Offset(35) {
 		epoch := kafka.LeaderEpoch(o / 8)
 		must(t, fx.log.AssignEpoch(epoch))
 		if o%10 == 0 {

@@ -59,7 +59,7 @@ func (d *Dir) readCommitted() ([]logdir.Summary, error) {
 	epochs, err := d.readCheckpoint(logdir.CommittedEpochs)
 	for tp, epoch := range epochs {
 		partition := kafka.TopicIDPartition{Topic: tp.Topic, Partition: tp.Partition}
-		c.entries[tp] = committed{Committed: logdir.Committed{Partition: partition, Epoch: kafka.LeaderEpoch(epoch)}}
+		c.entries[tp] = committed{Partition: partition, Epoch: kafka.LeaderEpoch(epoch)}
 	}
 	return file.Summaries, err
 }
@@ -74,7 +74,7 @@ func (c *committedBatches) get(p kafka.TopicIDPartition) (e committed, ok bool) 
 func (c *committedBatches) getLocked(p kafka.TopicIDPartition) (e committed, ok bool) {
 	e, ok = c.entries[p.TopicPartition()]
 	if !ok || (e.Partition.ID != p.ID && !e.Partition.ID.IsZero()) {
-		return committed{Committed: logdir.Committed{Partition: p, Epoch: kafka.NoLeaderEpoch}}, false
+		return committed{Partition: p, Epoch: kafka.NoLeaderEpoch}, false
 	}
 	return e, true
 }

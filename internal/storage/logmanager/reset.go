@@ -3,7 +3,6 @@ package logmanager
 import (
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/kafka"
-	"barnabas/internal/storage/logdir"
 )
 
 // A reset of a partition begins a leader epoch, and makes every log from before that epoch invalid. The
@@ -59,7 +58,7 @@ func (d *Dir) writeEpochReached(p kafka.TopicIDPartition, first, epoch kafka.Lea
 
 func (d *Dir) setEpochReached(p kafka.TopicIDPartition, epoch kafka.LeaderEpoch) {
 	d.committed.update(p, func(e *committed) {
-		*e = committed{Committed: logdir.Committed{Epoch: epoch, Loss: e.Loss}}
+		*e = committed{Epoch: epoch, Loss: e.Loss}
 	})
 }
 

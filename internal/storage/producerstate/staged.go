@@ -3,6 +3,7 @@ package producerstate
 import (
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
+	"slices"
 )
 
 // Staged holds what the batches of one write will change in a Table if the write succeeds. The
@@ -37,9 +38,9 @@ func (s *Staged) Reset() {
 // Select names the producer of the next batch. It returns that producer's state as the staged
 // batches leave it, which is valid until the next call.
 func (s *Staged) Select(ps *Table, id kafka.ProducerID) *Producer {
-	for i := len(s.changed) - 1; i >= 0; i-- {
-		if s.changed[i].id == id {
-			s.state = s.changed[i]
+	for _, v := range slices.Backward(s.changed) {
+		if v.id == id {
+			s.state = v
 			return &s.state
 		}
 	}

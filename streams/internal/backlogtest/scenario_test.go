@@ -103,8 +103,8 @@ func inOrderOfSending(records []client.ProducerRecord) (sent []sending) {
 // Streams processes live input, as the differential tests show. A backlog has only the order of its timestamps.
 func (s scenario) newTrial(t *testing.T, random *rand.Rand, fault clock, live bool) trial {
 	records, want, end := s.input(random)
-	run := trial{input: inOrderOfSending(records), want: want, counts: func(r *client.Record) bool { return !r.Timestamp.After(end) }}
-	run.filters = fault == dropped
+	run := trial{input: inOrderOfSending(records), want: want, counts: func(r *client.Record) bool { return !r.Timestamp.After(end) },
+		filters: fault == dropped}
 	if fault == dropped && s.punctuates {
 		fault = ahead
 	}

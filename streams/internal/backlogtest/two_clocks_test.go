@@ -51,7 +51,7 @@ func (s *simulation) pricedInput(orders int, slowShare float64) (input []sending
 		return time.Duration(least+s.random.IntN(most-least+1)) * time.Millisecond
 	}
 	send := func(topic, key, value string, at time.Time, behind time.Duration) {
-		input = append(input, sending{at: at, ProducerRecord: client.ProducerRecord{Topic: topic, Key: []byte(key), Value: []byte(value), Timestamp: at.Add(-behind)}})
+		input = append(input, sending{at: at, Topic: topic, Key: []byte(key), Value: []byte(value), Timestamp: at.Add(-behind)})
 	}
 	pace := []int{20, 300}[s.random.IntN(2)]
 	now := s.Now().Add(time.Second)

@@ -23,7 +23,7 @@ import (
 func newStatelessMembership(t *testing.T) *membership {
 	m := newMembership(t)
 	topic := task.Topic{Name: "in"}
-	m.topology = &graph.Topology{Subtopologies: []*graph.Subtopology{{Plan: task.Plan{Sources: []*task.Source{{Topic: topic}}}}}}
+	m.topology = &graph.Topology{Subtopologies: []*graph.Subtopology{{Sources: []*task.Source{{Topic: topic}}}}}
 	m.topics = &topics{sizes: graph.Sizes{topic: 4}, fingerprint: "same"}
 	m.restorer = newRestorer(m)
 	m.threads = []*thread{newThread(m, 0)}

@@ -21,7 +21,7 @@ func newGlobalTable(r *rig) *globalTable {
 			}
 		}}
 	}}
-	sub := &graph.Subtopology{Global: true, Plan: task.Plan{Sources: []*task.Source{source}, Stores: []*task.StoreSpec{spec}}}
+	sub := &graph.Subtopology{Global: true, Sources: []*task.Source{source}, Stores: []*task.StoreSpec{spec}}
 	return &globalTable{membership: r.membership, sub: sub, store: state.NewMemory()}
 }
 

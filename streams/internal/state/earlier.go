@@ -41,7 +41,7 @@ const (
 
 // OpenEarlier returns the Earlier of the current contents of w. undo is as for OpenLayout.
 func OpenEarlier(w Writer, undo *Undo) (*Earlier, error) {
-	e := &Earlier{w: w, undo: undo, generations: generations{greatest: [2]int64{-1, -1}}}
+	e := &Earlier{w: w, undo: undo, greatest: [2]int64{-1, -1}}
 	b, err := w.Get(generationsKey)
 	if err != nil || b == nil {
 		return e, err

@@ -28,7 +28,7 @@ func TestDirtyEntriesAreBoundedByTheMeasuredTimeOfAFlush(t *testing.T) {
 		f.config.Cache.LimitFlush(limit)
 		f.plan.Stores = []*StoreSpec{{}}
 		f.caches = make([]*cacheHandle, 1)
-		c := &slowCache{noting: noting{f: f}, each: each}
+		c := &slowCache{f: f, each: each}
 		c.account = f.AddCache(f.plan.Stores[0], c)
 		f.queue("s").decoder = c
 		f.add("s", make([]int64, 50_000)...)

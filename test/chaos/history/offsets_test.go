@@ -7,7 +7,7 @@ import (
 
 func TestAStaleOffsetNamesItsSource(t *testing.T) {
 	at := func(offset int64) []Position {
-		return []Position{{Partition: Partition{Topic: "inputs"}, Offset: offset}}
+		return []Position{{Topic: "inputs", Offset: offset}}
 	}
 	for source, want := range map[string]string{
 		"":                         "observer was told that group g is at inputs-0@81; 121 was acknowledged before",

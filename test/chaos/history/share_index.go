@@ -72,7 +72,7 @@ func newShareIndex(events []ShareEvent, rules ShareRules) *shareIndex {
 }
 
 func (x *shareIndex) position(r ShareRecord) Position {
-	return Position{Partition: Partition{Topic: x.Topic, Index: r.Partition}, Offset: r.Offset}
+	return Position{Topic: x.Topic, Index: r.Partition, Offset: r.Offset}
 }
 
 func (x *shareIndex) add(e *ShareEvent) {

@@ -97,8 +97,8 @@ func TestAnElectionExplainsOnlyWhatItsLeaderMissed(t *testing.T) {
 		"seen after the election":  {at: 7, seen: 21},
 		"in another partition":     {at: 7, index: 1},
 	} {
-		entry := workload.Entry{Sent: second(c.at), Acknowledged: second(c.at), Seen: second(c.seen)}
-		entry.Partition = history.Partition{Topic: "t", Index: c.index}
+		entry := workload.Entry{Sent: second(c.at), Acknowledged: second(c.at), Seen: second(c.seen),
+			Partition: history.Partition{Topic: "t", Index: c.index}}
 		if got := e.mayLose(entry); got != c.want {
 			t.Errorf("a record acknowledged %s: mayLose is %t", name, got)
 		}

@@ -23,7 +23,8 @@ func parseEpochFile(content string) (history []epochStart, valid bool) {
 		return nil, false
 	}
 	entries := lines[2 : len(lines)-1]
-	canonical := fmt.Sprintf("0\n%d\n", len(entries))
+	var canonical strings.Builder
+	fmt.Fprintf(&canonical, "0\n%d\n", len(entries))
 	previous := epochStart{epoch: -1, offset: -1}
 	for _, line := range entries {
 		var e epochStart
@@ -33,11 +34,11 @@ func parseEpochFile(content string) (history []epochStart, valid bool) {
 		if e.epoch <= previous.epoch || e.offset <= previous.offset {
 			return nil, false
 		}
-		canonical += fmt.Sprintf("%d %d\n", e.epoch, e.offset)
+		fmt.Fprintf(&canonical, "%d %d\n", e.epoch, e.offset)
 		history = append(history, e)
 		previous = e
 	}
-	return history, content == canonical
+	return history, content == canonical.String()
 }
 
 // describesCompactedLog reports whether a log has gaps, and an epoch file has the right epoch for each of

@@ -38,7 +38,7 @@ func TestEveryKindIsDrawnEarly(t *testing.T) {
 	onlyScripted := []string{"all-disks-full-running", "hung-disk-kill", foreignPartition, slowPowerCut}
 	for seed := range uint64(20) {
 		missing := slices.DeleteFunc(Kinds(), func(name string) bool { return slices.Contains(onlyScripted, name) })
-		for _, r := range draw(t, Options{Seed: seed, Flush: true, Modes: Modes{Relays: true, Tiered: true, Lasting: true}}, 75) {
+		for _, r := range draw(t, Options{Seed: seed, Flush: true, Relays: true, Tiered: true, Lasting: true}, 75) {
 			missing = slices.DeleteFunc(missing, func(name string) bool { return slices.Contains(strings.Split(r.String(), "+"), name) })
 		}
 		if len(missing) > 0 {
@@ -49,7 +49,7 @@ func TestEveryKindIsDrawnEarly(t *testing.T) {
 
 func TestLastingFaultsAreOwedOnceAndKeepTheShortRounds(t *testing.T) {
 	var short, owed, want []string
-	for _, r := range draw(t, Options{Seed: 1, Skip: []string{"hung-disk"}, Modes: Modes{Lasting: true}}, 100) {
+	for _, r := range draw(t, Options{Seed: 1, Skip: []string{"hung-disk"}, Lasting: true}, 100) {
 		switch {
 		case !r.isLasting():
 			short = append(short, r.String())

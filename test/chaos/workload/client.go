@@ -44,7 +44,7 @@ func seen(r *kgo.Record) (history.Record, error) {
 }
 
 func position(r *kgo.Record) history.Position {
-	return history.Position{Partition: history.Partition{Topic: r.Topic, Index: r.Partition}, Offset: r.Offset}
+	return history.Position{Topic: r.Topic, Index: r.Partition, Offset: r.Offset}
 }
 
 // Sleep returns after d, or earlier if the context ends.

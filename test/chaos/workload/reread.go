@@ -32,7 +32,7 @@ func ListExtents(ctx context.Context, adm *kadm.Client, topics ...string) (exten
 	}
 	for _, topic := range topics {
 		for i := range int32(Partitions) {
-			extents = append(extents, Extent{Partition: history.Partition{Topic: topic, Index: i},
+			extents = append(extents, Extent{Topic: topic, Index: i,
 				Start: lists[0][topic][i].Offset, LocalStart: lists[1][topic][i].Offset, Stable: lists[2][topic][i].Offset})
 		}
 	}

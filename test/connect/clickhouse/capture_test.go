@@ -2,6 +2,7 @@ package clickhouse
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"regexp"
@@ -56,9 +57,7 @@ func startCapture(t *testing.T) *capture {
 	c.workload = newWorkload(t, db, rand.New(rand.NewPCG(*seed, 2)))
 	c.engine.sql(c.copyTable)
 	c.source = pipeline.With(c.source, "database.hostname="+db.Host, fmt.Sprint("database.port=", db.Port), "database.dbname="+db.Name)
-	for key, value := range c.engine.ConnectorKeys() {
-		c.sink[key] = value
-	}
+	maps.Copy(c.sink, c.engine.ConnectorKeys())
 	return c
 }
 

@@ -33,11 +33,11 @@ func mqttPublisher(t *testing.T, addr, topic string) func([]row) {
 		_, err := packets.ReadPacket(conn)
 		check(t, err)
 	}
-	exchange(&packets.ConnectPacket{FixedHeader: packets.FixedHeader{MessageType: packets.Connect}, ProtocolName: "MQTT", ProtocolVersion: 4, CleanSession: true,
+	exchange(&packets.ConnectPacket{MessageType: packets.Connect, ProtocolName: "MQTT", ProtocolVersion: 4, CleanSession: true,
 		ClientIdentifier: "to-" + topic, UsernameFlag: true, Username: kit.MosquittoUser, PasswordFlag: true, Password: []byte(kit.MosquittoPassword)})
 	return func(rows []row) {
 		for _, r := range rows {
-			exchange(&packets.PublishPacket{FixedHeader: packets.FixedHeader{MessageType: packets.Publish, Qos: 1}, MessageID: 1, TopicName: topic, Payload: encode(r)})
+			exchange(&packets.PublishPacket{MessageType: packets.Publish, Qos: 1, MessageID: 1, TopicName: topic, Payload: encode(r)})
 		}
 	}
 }

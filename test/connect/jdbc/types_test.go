@@ -224,7 +224,7 @@ func TestRowThatConnectCannotHoldIsRejected(t *testing.T) {
 			d.Errorf("got %s", ids(worker.Records))
 		}
 		if !d.postgres() {
-			worker = &connectortest.Source{Common: connectortest.Common{Tolerate: true}}
+			worker = &connectortest.Source{Tolerate: true}
 			d.pollFor(worker, d.openSource(worker, append(settings, "connection.zeroDateTimeBehavior=CONVERT_TO_NULL")...), 3)
 			if ids(worker.Records) != "2 3" {
 				d.Errorf("got %s", ids(worker.Records))

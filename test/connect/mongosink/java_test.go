@@ -44,7 +44,7 @@ func open(t testing.TB, uri string, config map[string]string) (connect.Sink, *co
 	}
 	connector, result := connectortest.Configure(t, sink.Plugins(), "MongoSinkConnector", config)
 	must(t, result.Err())
-	task := &connectortest.Sink{Common: connectortest.Common{Tolerate: true}}
+	task := &connectortest.Sink{Tolerate: true}
 	var now time.Time
 	task.Now = func() time.Time { // it advances with each reading, so no test waits for a retry
 		now = now.Add(10 * time.Millisecond)

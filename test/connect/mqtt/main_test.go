@@ -129,12 +129,12 @@ func (r *rig) publish(qos byte, messages ...message) {
 		_, err := packets.ReadPacket(conn)
 		check(r.t, err)
 	}
-	exchange(&packets.ConnectPacket{FixedHeader: packets.FixedHeader{MessageType: packets.Connect}, ProtocolName: "MQTT", ProtocolVersion: 4, CleanSession: true,
+	exchange(&packets.ConnectPacket{MessageType: packets.Connect, ProtocolName: "MQTT", ProtocolVersion: 4, CleanSession: true,
 		ClientIdentifier: "publisher", UsernameFlag: true, Username: kit.MosquittoUser, PasswordFlag: true, Password: []byte(kit.MosquittoPassword)})
 	for _, m := range messages {
-		exchange(&packets.PublishPacket{FixedHeader: packets.FixedHeader{MessageType: packets.Publish, Qos: qos}, MessageID: 1, TopicName: m.topic, Payload: []byte(m.payload)})
+		exchange(&packets.PublishPacket{MessageType: packets.Publish, Qos: qos, MessageID: 1, TopicName: m.topic, Payload: []byte(m.payload)})
 		if qos == 2 {
-			exchange(&packets.PubrelPacket{FixedHeader: packets.FixedHeader{MessageType: packets.Pubrel, Qos: 1}, MessageID: 1})
+			exchange(&packets.PubrelPacket{MessageType: packets.Pubrel, Qos: 1, MessageID: 1})
 		}
 	}
 }

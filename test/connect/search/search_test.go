@@ -72,7 +72,7 @@ func (s server) call(request, body string) string {
 
 // write runs a task without a worker. Each record is "KEY JSON", with offsets from 0.
 func (s server) write(topic, settings string, texts ...string) (rejected []connectortest.Rejection, err error) {
-	group := connectortest.Sink{Assigned: []client.TopicPartition{{Topic: topic}}, Common: connectortest.Common{Tolerate: true}}
+	group := connectortest.Sink{Assigned: []client.TopicPartition{{Topic: topic}}, Tolerate: true}
 	var now time.Time
 	group.Now = func() time.Time { return now }
 	config := pipeline.With(map[string]string{"connection.url": s.URL}, strings.Fields(settings)...)

@@ -144,11 +144,12 @@ func (c *Cluster) DaemonLogs() string {
 	if c.Outside == nil {
 		return ""
 	}
-	logs := c.Outside.Logs()
+	var logs strings.Builder
+	logs.WriteString(c.Outside.Logs())
 	for _, m := range c.Machines {
-		logs += m.Logs()
+		logs.WriteString(m.Logs())
 	}
-	return logs
+	return logs.String()
 }
 
 // Describe returns what explains a failed test: the pods, the warnings of Kubernetes, and the end of

@@ -119,7 +119,7 @@ func (r *rig) commitStreams(member string, epoch, partition int32) kafka.ErrorCo
 }
 
 func (r *rig) hasOffset(partition int32) bool {
-	return r.offsets.get(offsetKey{group: "g", TopicPartition: kafka.TopicPartition{Topic: "t", Partition: partition}}) != nil
+	return r.offsets.get(offsetKey{group: "g", Topic: "t", Partition: partition}) != nil
 }
 
 // expect compares two values as they are printed.

@@ -27,7 +27,7 @@ func TestOnlyACompleteSearchMakesATransactionHang(t *testing.T) {
 	} {
 		samples := make([]Sample, len(want))
 		for i := range samples {
-			samples[i] = Sample{TopicPartition: kafka.TopicPartition{Topic: "t", Partition: int32(i)}, ProducerID: kafka.ProducerID(i)}
+			samples[i] = Sample{Topic: "t", Partition: int32(i), ProducerID: kafka.ProducerID(i)}
 		}
 		search.Complete = complete
 		search.Attribute(samples)
@@ -53,7 +53,7 @@ func TestOnlyACompleteSearchMakesATransactionHang(t *testing.T) {
 func TestOldestProducersAreAskedAboutFirst(t *testing.T) {
 	samples := make([]Sample, MaxProducers+1)
 	for i := range samples {
-		samples[i] = Sample{TopicPartition: kafka.TopicPartition{Topic: "t", Partition: int32(i)}, ProducerID: kafka.ProducerID(i)}
+		samples[i] = Sample{Topic: "t", Partition: int32(i), ProducerID: kafka.ProducerID(i)}
 	}
 	w := New()
 	now := time.UnixMilli(0)

@@ -1,6 +1,7 @@
 package shareoffsets
 
 import (
+	"maps"
 	"time"
 
 	"barnabas/internal/broker/coordinator/group"
@@ -62,11 +63,9 @@ func (c *Coordinator) create(id string, begun group.ShareStep) map[sharestate.Ke
 			unused = append(unused, sharegroup.Topic{ID: key.TopicID, Partitions: []int32{key.Partition}})
 		}
 	}
-	for key, r := range c.each(id, sharegroup.NewSet(unused...), func(key sharestate.Key, done func(sharestate.State, sharestate.Error)) {
+	maps.Copy(results, c.each(id, sharegroup.NewSet(unused...), func(key sharestate.Key, done func(sharestate.State, sharestate.Error)) {
 		c.o.Store.Initialize(key, begun.StateEpoch, firstOffset(begun, key), withoutState(done))
-	}) {
-		results[key] = r
-	}
+	}))
 	return results
 }
 

@@ -96,7 +96,7 @@ func FuzzReplay(f *testing.F) {
 	f.Fuzz(func(t *testing.T, key, value []byte) {
 		r := rec.rig(t)
 		r.run("initialize 0 1 0", "write 0 1 0 2 0 3,9,0,1 20,29,2,1")
-		if r.core.Replay(machine.Replayed{Record: machine.Record{Key: key, Value: value}, Offset: 2}) != nil {
+		if r.core.Replay(machine.Replayed{Key: key, Value: value, Offset: 2}) != nil {
 			return
 		}
 		for key, e := range timeline.All(r.core.entries) {

@@ -159,7 +159,7 @@ func initialize(now time.Time, op *Operation, current *entry, exists bool) []mac
 	if exists && op.StateEpoch == current.StateEpoch && op.Start == sharestate.NoStart && current.Start >= 0 {
 		return nil
 	}
-	next := entry{State: sharestate.State{StateEpoch: op.StateEpoch, Start: op.Start}, createdMs: now.UnixMilli(), writtenMs: now.UnixMilli()}
+	next := entry{StateEpoch: op.StateEpoch, Start: op.Start, createdMs: now.UnixMilli(), writtenMs: now.UnixMilli()}
 	if op.Start == sharestate.NoStart {
 		next.Complete = sharestate.UnknownComplete
 	}

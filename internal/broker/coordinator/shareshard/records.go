@@ -114,10 +114,8 @@ func (c *Core) Replay(r machine.Replayed) error {
 func (c *Core) replaySnapshot(key sharestate.Key, v *sharerec.ShareSnapshotValue, offset kafka.Offset) {
 	previous, _ := timeline.Get(c.entries, key)
 	timeline.Set(c.entries, key, entry{
-		State: sharestate.State{
-			StateEpoch: v.StateEpoch, LeaderEpoch: v.LeaderEpoch, Start: v.StartOffset, Complete: v.DeliveryCompleteCount,
-			Batches: loadedBatches(v.StateBatches, v.StartOffset),
-		},
+		StateEpoch: v.StateEpoch, LeaderEpoch: v.LeaderEpoch, Start: v.StartOffset, Complete: v.DeliveryCompleteCount,
+		Batches:       loadedBatches(v.StateBatches, v.StartOffset),
 		fence:         max(previous.fence, v.LeaderEpoch),
 		snapshotEpoch: v.SnapshotEpoch, createdMs: v.CreateTimestamp, writtenMs: v.WriteTimestamp, base: offset,
 	})
@@ -128,7 +126,7 @@ func (c *Core) replaySnapshot(key sharestate.Key, v *sharerec.ShareSnapshotValue
 func (c *Core) replayUpdate(key sharestate.Key, v *sharerec.ShareUpdateValue, offset kafka.Offset) {
 	e, exists := timeline.Get(c.entries, key)
 	if !exists {
-		e = entry{State: sharestate.State{Start: sharestate.NoStart}, snapshotEpoch: v.SnapshotEpoch, base: offset}
+		e = entry{Start: sharestate.NoStart, snapshotEpoch: v.SnapshotEpoch, base: offset}
 	}
 	if v.StartOffset != sharestate.NoStart {
 		e.Start = v.StartOffset

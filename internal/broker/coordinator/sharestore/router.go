@@ -119,8 +119,8 @@ func withoutState(done func(sharestate.Error)) shareshard.Reply {
 
 func (r *Router) start(kind shareshard.Kind, key sharestate.Key, state sharestate.State, reply shareshard.Reply) {
 	c := &call{
-		Operation: shareshard.Operation{Kind: kind, Key: key, State: state},
-		r:         r, reply: reply, deadline: r.o.Local.o.Now().Add(retryFor),
+		Kind: kind, Key: key, State: state,
+		r: r, reply: reply, deadline: r.o.Local.o.Now().Add(retryFor),
 	}
 	c.attempt()
 }

@@ -178,9 +178,8 @@ func TestWritesThatWaitShareARequestOfTheirGroup(t *testing.T) {
 
 func TestRequestHasOneKindEachKeyOnceAndALimitedSize(t *testing.T) {
 	operation := func(kind shareshard.Kind, partition, batches int) *call {
-		return &call{Operation: shareshard.Operation{
-			Kind: kind, Key: sharestate.Key{Partition: int32(partition)}, State: sharestate.State{Batches: make([]sharestate.Batch, batches)},
-		}}
+		return &call{
+			Kind: kind, Key: sharestate.Key{Partition: int32(partition)}, Batches: make([]sharestate.Batch, batches)}
 	}
 	queue := []*call{operation(shareshard.Summary, 0, 0), operation(shareshard.Delete, 1, 0)}
 	for partition := range maxRequestKeys + 1 {

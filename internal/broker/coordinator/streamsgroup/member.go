@@ -62,7 +62,7 @@ type Progress struct {
 
 // NewMember returns a member of which only the id is known.
 func NewMember(id string) *Member {
-	return &Member{ID: id, Metadata: Metadata{RebalanceTimeoutMs: -1, TopologyEpoch: -1}, Progress: Progress{State: Stable}}
+	return &Member{ID: id, RebalanceTimeoutMs: -1, TopologyEpoch: -1, State: Stable}
 }
 
 // Equal compares all fields.

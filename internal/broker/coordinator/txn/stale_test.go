@@ -27,7 +27,7 @@ func TestDelayedAbortSparesATransactionThatHasNotTimedOut(t *testing.T) {
 
 func TestStateOfALaterFormatFailsTheLoad(t *testing.T) {
 	state := &transaction{id: "a", partitions: noPartitions()}
-	if err := newRig(defaults()).Replay(machine.Replayed{Record: machine.Record{Key: keyOf("a"), Value: state.value(2)}}); err == nil {
+	if err := newRig(defaults()).Replay(machine.Replayed{Key: keyOf("a"), Value: state.value(2)}); err == nil {
 		t.Error("the record was accepted")
 	}
 }

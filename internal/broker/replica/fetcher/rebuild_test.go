@@ -61,7 +61,7 @@ func newTieredFixture(t *testing.T, leader string, localStart kafka.Offset, segm
 }
 
 func (fx *tieredFixture) followTiered(start kafka.Offset, records string, tiering Tiering) *tieredLog {
-	l := &tieredLog{memLog: memLog{start: start, high: start, records: []byte(records)}, tiering: tiering}
+	l := &tieredLog{start: start, high: start, records: []byte(records), tiering: tiering}
 	fx.pool.Follow(Assignment{Partition: testPartition(0), Leader: 2, LeaderEpoch: 9, Replica: l})
 	return l
 }

@@ -150,7 +150,7 @@ func (srv *Server) reportFollower(f *Fetch, e *readEntry, r Role, woken *purgato
 		return false
 	}
 	at := Position{
-		Fetch:   isr.Fetch{Replica: f.replica, Epoch: f.replicaEpoch, Offset: e.slot.FetchOffset, LogStart: e.slot.LogStartOffset, Time: f.received},
+		Replica: f.replica, Epoch: f.replicaEpoch, Offset: e.slot.FetchOffset, LogStart: e.slot.LogStartOffset, Time: f.received,
 		Checked: r, First: v.report == (followerReport{}),
 	}
 	var receipt Receipt

@@ -15,7 +15,7 @@ type broker struct {
 
 // newBroker has had two heartbeats on time, of which the second was granted just now.
 func newBroker(expires bool) *broker {
-	b := &broker{Lease: Lease{HeartbeatInterval: 2 * time.Second, Expires: expires}, now: time.Unix(1000, 0)}
+	b := &broker{HeartbeatInterval: 2 * time.Second, Expires: expires, now: time.Unix(1000, 0)}
 	b.heartbeat(0)
 	b.run(2 * time.Second)
 	b.heartbeat(0)

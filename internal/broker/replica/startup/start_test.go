@@ -157,9 +157,9 @@ func TestIDOfAnotherTopicIsNotTakenForADamagedID(t *testing.T) {
 
 // An empty copy still records which offsets were used.
 func TestEmptyCopyIsGivenUpOnlyForOneThatReachesItsEnd(t *testing.T) {
-	assigned := commitlog.Copy{Outline: commitlog.Outline{Start: 6, End: 6}, Path: "/d0/a-0", Assigned: true}
+	assigned := commitlog.Copy{Start: 6, End: 6, Path: "/d0/a-0", Assigned: true}
 	for end, want := range map[kafka.Offset]bool{0: true, 6: true, 7: false} {
-		other := commitlog.Copy{Outline: commitlog.Outline{Start: end, End: end}, Path: "/d1/a-0"}
+		other := commitlog.Copy{Start: end, End: end, Path: "/d1/a-0"}
 		keep, complete := commitlog.ChooseCopy([]commitlog.Copy{other, assigned})
 		if got := keep.Assigned && complete; got != want {
 			t.Errorf("a copy that ends at 6 continues one that is empty at %d: %t", end, got)

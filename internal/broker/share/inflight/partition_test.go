@@ -71,9 +71,8 @@ func TestStatsAndExplanation(t *testing.T) {
 		ack a 0-1:accept 2-3:release 4-4:reject 5-5:renew 6-7:accept => ok
 		sleep 30000
 		fetch b 1 limit => 2-2/2`)
-	stats := Stats{InFlight: 8, Acquired: 1, Complete: 3, Totals: Totals{
-		Delivered: 11, Redelivered: 1, Accepted: 4, Released: 2, Rejected: 1, Renewed: 1, Archived: 1, LockTimeouts: 3,
-	}}
+	stats := Stats{InFlight: 8, Acquired: 1, Complete: 3,
+		Delivered: 11, Redelivered: 1, Accepted: 4, Released: 2, Rejected: 1, Renewed: 1, Archived: 1, LockTimeouts: 3}
 	if got := pl.p.Stats(); got != stats {
 		t.Errorf("got %+v\nwant %+v", got, stats)
 	}

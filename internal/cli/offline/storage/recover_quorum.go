@@ -140,7 +140,7 @@ func (r *run) planRecovery(s *survivor) (metalog.RewriteOptions, error) {
 	}
 	plan.KRaftVersion = raft.KRaftVersion1
 	plan.Voters = raft.VoterSet{{
-		ReplicaKey:      raft.ReplicaKey{ID: c.Node.ID, Directory: s.meta.DirectoryID},
+		ID: c.Node.ID, Directory: s.meta.DirectoryID,
 		Endpoints:       quorum.ControllerEndpoints(c.Network, host),
 		MaxKRaftVersion: raft.KRaftVersion1,
 	}}

@@ -21,9 +21,9 @@ func newRejoiningDisk(t *testing.T) *disk {
 		return kmsg.MetadataResponseTopic{Topic: &name, TopicID: topicID(id),
 			Partitions: []kmsg.MetadataResponseTopicPartition{{Leader: leader, LeaderEpoch: 5, Replicas: replicas}}}
 	}
-	d.cluster = &kmsg.MetadataResponse{ClusterID: kmsg.StringPtr(clusterID), Brokers: []kmsg.MetadataResponseBroker{{NodeID: 2}},
+	d.cluster = &kmsg.MetadataResponse{ClusterID: new(clusterID), Brokers: []kmsg.MetadataResponseBroker{{NodeID: 2}},
 		Topics: []kmsg.MetadataResponseTopic{topic("a", "a", 2, 1, 2), topic("b", "again", -1, 1), topic("solo", "solo", -1, 1),
-			{Topic: kmsg.StringPtr("gone"), ErrorCode: kerr.UnknownTopicOrPartition.Code}}}
+			{Topic: new("gone"), ErrorCode: kerr.UnknownTopicOrPartition.Code}}}
 	return d
 }
 
@@ -54,7 +54,7 @@ func TestRejoinAsksForARecoveryWhileAReplicaHasALaterEpoch(t *testing.T) {
 
 func TestRejoinRefusesAnIncompleteViewOfTheCluster(t *testing.T) {
 	for want, change := range map[string]func(*kmsg.MetadataResponse){
-		"not a broker of this node's cluster": func(m *kmsg.MetadataResponse) { m.ClusterID = kmsg.StringPtr("another") },
+		"not a broker of this node's cluster": func(m *kmsg.MetadataResponse) { m.ClusterID = new("another") },
 		"counts broker 1 as running":          func(m *kmsg.MetadataResponse) { m.Brokers[0].NodeID = 1 },
 		"describing topic gone":               func(m *kmsg.MetadataResponse) { m.Topics[3].ErrorCode = kerr.TopicAuthorizationFailed.Code },
 	} {

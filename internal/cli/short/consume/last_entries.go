@@ -30,7 +30,7 @@ type keeper struct{ used int64 }
 
 // add returns the entry of a record, whose rank is its own timestamp so far.
 func (k *keeper) add(r *client.Record) entry {
-	e := entry{place: place{partition: r.Partition, offset: r.Offset}, rank: r.Timestamp.UnixMilli(), size: memoryOf(r)}
+	e := entry{partition: r.Partition, offset: r.Offset, rank: r.Timestamp.UnixMilli(), size: memoryOf(r)}
 	if k.used+e.size <= lastMemory {
 		k.used += e.size
 		e.record = detach(r)

@@ -79,7 +79,7 @@ func describe(c *short.Call) error {
 			continue
 		}
 		d := description{
-			listing:     listing{Name: id, Type: typeName(g.Type), Protocol: g.Protocol, State: g.State},
+			Name: id, Type: typeName(g.Type), Protocol: g.Protocol, State: g.State,
 			Coordinator: short.Known(int64(g.Coordinator)),
 			Assignor:    g.Assignor,
 			Members:     membersOf(g),

@@ -81,7 +81,7 @@ func TestTwoWeeksOfPointsFitOnAScreen(t *testing.T) {
 		}
 	}
 	var out strings.Builder
-	l.print(&session{IO: tool.IO{Stdout: &out}})
+	l.print(&session{Stdout: &out})
 	for _, want := range []string{"240000 restore points", "\n7 of 2027-01-01T00:02:30.000Z", "3h0m5s", "101 more", "\n239500 of", "\t239509 of", "topic a (and 1 more)", "220 more"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("the output lacks %q", want)

@@ -46,11 +46,9 @@ func promoteCommand() command {
 
 func preparePromote(set *options.Set) (func(*session) (int, error), error) {
 	o := standby.PromotionOptions{
-		Selection: standby.Selection{
-			Topics:  tool.SortedSet(set.All("topic")),
-			Exclude: tool.SortedSet(strings.Fields(strings.ReplaceAll(strings.Join(set.All("exclude"), " "), ",", " "))),
-			Deleted: set.Has("deleted"),
-		},
+		Topics:     tool.SortedSet(set.All("topic")),
+		Exclude:    tool.SortedSet(strings.Fields(strings.ReplaceAll(strings.Join(set.All("exclude"), " "), ",", " "))),
+		Deleted:    set.Has("deleted"),
 		DenyWrites: set.Has("deny-writes"), RemoveMembers: set.Has("remove-members"),
 		SkipACLs: set.Has("skip-acls"), SkipOffsets: set.Has("skip-offsets"), AllowGaps: set.Has("allow-gaps"),
 	}

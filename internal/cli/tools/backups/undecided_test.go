@@ -47,7 +47,7 @@ func TestAPointOf04IsNotTakenForExact(t *testing.T) {
 		output := point.Partitions[state.PartitionID{Topic: topic}]
 		output.Transactions = []state.Transaction{{Producer: 7, First: 1}}
 		point.Partitions[state.PartitionID{Topic: topic}] = output
-		commit := state.Commit{CommitKey: state.CommitKey{Group: "billing", Topic: "input"}}
+		commit := state.Commit{Group: "billing", Topic: "input"}
 		point.Topics[state.ID{1}] = state.Topic{Name: "__consumer_offsets", Partitions: 1, Kind: state.Followed}
 		point.Partitions[state.PartitionID{Topic: state.ID{1}}] = state.Partition{Transactions: []state.Transaction{{Producer: 7, Committed: true, Commits: []state.Commit{commit}}}}
 	})

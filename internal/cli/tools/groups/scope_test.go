@@ -25,7 +25,7 @@ type scopeCluster struct {
 
 func newScopeCluster(t *testing.T, options ...kafkatest.Option) scopeCluster {
 	options = append(options, kafkatest.Topic("t", 2), kafkatest.Topic("u", 1), kafkatest.Config("offsets.topic.num.partitions", "1"))
-	c := scopeCluster{cluster: cluster{T: t, servers: testnode.Start(t, options...).Addr()},
+	c := scopeCluster{T: t, servers: testnode.Start(t, options...).Addr(),
 		partitions: []client.TopicPartition{{Topic: "t"}, {Topic: "t", Partition: 1}, {Topic: "u"}}}
 	c.client = c.admin().Admin
 	producer, err := client.NewProducer(client.Properties{"bootstrap.servers": c.servers})

@@ -50,13 +50,11 @@ type shareTool struct{ typedTool }
 // refuses an operation, except for a reset of a group that has members. With -o json it exits with 1.
 func ShareGroups(args []string, o tool.IO) int {
 	t := &shareTool{typedTool{
-		groupsTool: groupsTool{set: ShareGroupsOptions(), o: o},
-		groupType: groupType{
-			name:   "Share",
-			states: []string{"Stable", "Dead", "Empty"},
-			unlisted: func(group string) error {
-				return tool.CodeFailure(kafka.ErrGroupIDNotFound, fmt.Sprintf("Group '%s' is not a share group.", group))
-			},
+		set: ShareGroupsOptions(), o: o,
+		name:   "Share",
+		states: []string{"Stable", "Dead", "Empty"},
+		unlisted: func(group string) error {
+			return tool.CodeFailure(kafka.ErrGroupIDNotFound, fmt.Sprintf("Group '%s' is not a share group.", group))
 		},
 	}}
 	if done, exit := t.parse(args, checkShareGroupsOptions); done {

@@ -52,13 +52,11 @@ type streamsTool struct{ typedTool }
 // fails as a whole, and with 0 if it reports single groups or partitions as refused.
 func StreamsGroups(args []string, o tool.IO) int {
 	t := &streamsTool{typedTool{
-		groupsTool: groupsTool{set: StreamsGroupsOptions(), o: o},
-		groupType: groupType{
-			name:   "Streams",
-			states: []string{"Stable", "Dead", "Empty", "Assigning", "Reconciling", "NotReady"},
-			unlisted: func(group string) error {
-				return tool.IllegalArgument("Group '%s' does not exist or is not a streams group.", group)
-			},
+		set: StreamsGroupsOptions(), o: o,
+		name:   "Streams",
+		states: []string{"Stable", "Dead", "Empty", "Assigning", "Reconciling", "NotReady"},
+		unlisted: func(group string) error {
+			return tool.IllegalArgument("Group '%s' does not exist or is not a streams group.", group)
 		},
 	}}
 	if done, exit := t.parse(args, checkStreamsGroupsOptions); done {

@@ -32,7 +32,7 @@ func (t *streamsTool) resetInputOffsets() error {
 		plan, err := t.planReset(id)
 		if skipped, ok := errors.AsType[*skippedGroup](err); ok {
 			printGroupsError(t.o, skipped.text)
-			plan = streamsResetPlan{groupOffsets: groupOffsets{group: id}}
+			plan = streamsResetPlan{group: id}
 		} else if err != nil {
 			return err
 		}

@@ -59,7 +59,7 @@ func StreamsReset(args []string, o tool.IO) int {
 		return tool.Exit(o, err)
 	}
 	defer admin.Done()
-	r := &streamsReset{groupsTool: groupsTool{admin: admin, set: set, o: o}, id: set.Get("application-id"),
+	r := &streamsReset{admin: admin, set: set, o: o, id: set.Get("application-id"),
 		inputs: listOption(set, "input-topics"), intermediates: listOption(set, "intermediate-topics")}
 	return tool.Exit(o, r.run())
 }

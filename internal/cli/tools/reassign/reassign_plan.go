@@ -141,7 +141,7 @@ func formatPlan(a assignment, logDirs map[replicaID]string) (string, error) {
 		Partitions []entry `json:"partitions"`
 	}{1, []entry{}}
 	for _, tp := range sortedPartitions(a) {
-		e := entry{TopicPartition: tool.TopicPartition{Topic: tp.Topic, Partition: tp.Partition}, Replicas: a[tp]}
+		e := entry{Topic: tp.Topic, Partition: tp.Partition, Replicas: a[tp]}
 		for _, id := range a[tp] {
 			e.LogDirs = append(e.LogDirs, cmp.Or(logDirs[replicaID{partition: tp, broker: id}], anyLogDir))
 		}

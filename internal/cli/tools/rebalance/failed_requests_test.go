@@ -132,7 +132,7 @@ func (p *pair) startSlowMove(t *testing.T) {
 		must(t, err)
 	}
 	must(t, producer.Close())
-	must(t, p.runner.Submit(ctx, []plan.Move{{Partition: plan.Partition{Topic: p.topics[0], Replicas: []int32{1}}, Target: []int32{2}}}))
+	must(t, p.runner.Submit(ctx, []plan.Move{{Topic: p.topics[0], Replicas: []int32{1}, Target: []int32{2}}}))
 	for _, id := range pairIDs {
 		testwait.Contains(t, func() string { return fmt.Sprint(p.describe(t, id)) }, "[2 1] led by 1", balance.FollowerReplicasKey)
 	}

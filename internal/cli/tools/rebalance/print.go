@@ -139,10 +139,10 @@ func (c *command) printJSON(p *plan.Plan) error {
 	}
 	for _, m := range p.Moves {
 		out.Partitions = append(out.Partitions, move{
-			TopicPartition: tool.TopicPartition{Topic: m.Topic, Partition: m.Number},
-			Replicas:       m.Target,
-			Current:        m.Replicas,
-			Size:           m.Size,
+			Topic: m.Topic, Partition: m.Number,
+			Replicas: m.Target,
+			Current:  m.Replicas,
+			Size:     m.Size,
 		})
 	}
 	return tool.PrintJSON(c.o, out)

@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 
-	"barnabas/client"
 	"barnabas/internal/base/phrase"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/progress"
@@ -171,7 +170,7 @@ func (c *command) plan(known []int32) (*balance.State, *plan.Plan, error) {
 		return nil, nil, err
 	}
 	for _, id := range known {
-		s.AddBroker(balance.Broker{Node: client.Node{ID: id}})
+		s.AddBroker(balance.Broker{ID: id})
 	}
 	p, err := s.Plan(c.goal)
 	if errors.Is(err, balance.ErrMixedRacks) {

@@ -3,7 +3,6 @@ package rebalance
 import (
 	"testing"
 
-	"barnabas/client"
 	"barnabas/internal/clientkit/balance"
 	"barnabas/internal/testnode"
 )
@@ -25,7 +24,7 @@ func TestRebalanceRaisesAReplicationFactor(t *testing.T) {
 func TestAPartitionWithoutALeaderFailsTheRaise(t *testing.T) {
 	c := command{goal: balance.Goal{Topics: []string{"t"}, ReplicationFactor: 2}}
 	for topic, fails := range map[string]bool{"t": true, "other": false} {
-		s := &balance.State{Partitions: []balance.Partition{{TopicPartition: client.TopicPartition{Topic: topic}, Leader: -1, Replicas: []int32{1}}}}
+		s := &balance.State{Partitions: []balance.Partition{{Topic: topic, Leader: -1, Replicas: []int32{1}}}}
 		if err := c.checkFactor(s); (err != nil) != fails {
 			t.Errorf("%s: %v", topic, err)
 		}

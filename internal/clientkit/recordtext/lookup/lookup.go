@@ -149,7 +149,7 @@ func (f *Finder) find(ctx context.Context, at registryclient.Place, data []byte,
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	guessing := header == nil && expected == mayLackSchema
-	c := candidate{class: class{key: at.Key}, ref: ref, long: guessing && len(data) == longBytes}
+	c := candidate{key: at.Key, ref: ref, long: guessing && len(data) == longBytes}
 	c.doubtful = guessing && (c.long || ref.ID == 0 || ref.ID > maxPlausibleID)
 	schema, err := f.schema(ctx, at, c, data)
 	doubtful := c.doubtful && !f.subjects.exists(at.Key)

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 
@@ -151,9 +152,7 @@ func (n *Incremental) Store(offset connect.Position) {
 			n.stored[stateKey] = string(text)
 		}
 	}
-	for key, value := range n.stored {
-		offset[key] = value
-	}
+	maps.Copy(offset, n.stored)
 }
 
 // Revision changes whenever the result of Store does, so that the connector knows when to mark.

@@ -122,7 +122,7 @@ func (l *lane) setFirstGroup(records []connect.Record) {
 // position returns the offset and the plan from which a successor would continue the open window.
 func (l *lane) position() client.OffsetAndMetadata {
 	next := l.groups[0].records[0].Origin.Offset
-	p := plan{end: l.end, insertRange: insertRange{group: l.groups[0].id, first: next, stop: next}}
+	p := plan{end: l.end, group: l.groups[0].id, first: next, stop: next}
 	if l.doubt != nil {
 		p.insertRange = *l.doubt
 	}

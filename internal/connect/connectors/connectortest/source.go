@@ -150,8 +150,8 @@ func (b batch) Add(record *connect.Record) error {
 }
 
 func (b batch) AddThen(record *connect.Record, done func(client.RecordMetadata)) error {
-	written := client.RecordMetadata{Offset: int64(len(b.s.Records))}
-	written.Topic = record.Topic
+	written := client.RecordMetadata{Offset: int64(len(b.s.Records)),
+		Topic: record.Topic}
 	if record.Partition != nil {
 		written.Partition = *record.Partition
 	}

@@ -9,7 +9,6 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/base/textfile"
-	"barnabas/internal/connect/connectors/datagen/generator"
 	"barnabas/internal/connect/connectors/datagen/quickstart"
 )
 
@@ -79,7 +78,7 @@ func (c *connector) maxInterval() time.Duration {
 
 // load returns the model of the first schema that is set. read is nil if no file may be read.
 func (c *connector) load(read func(path string) ([]byte, error)) (*model, error) {
-	o := modelOptions{keyField: c.keyField, Options: generator.Options{ReadFile: read}}
+	o := modelOptions{keyField: c.keyField, ReadFile: read}
 	switch {
 	case c.quickstart != "":
 		builtIn, _ := quickstart.Named(c.quickstart)

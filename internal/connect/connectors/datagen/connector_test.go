@@ -27,7 +27,7 @@ func writeFile(t *testing.T, content string) string {
 func TestEachQuickstartMakesRecordsWithKeys(t *testing.T) {
 	for _, name := range quickstart.Names() {
 		var log bytes.Buffer
-		worker := connectortest.Source{Common: connectortest.Common{Logger: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))}}
+		worker := connectortest.Source{Logger: slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelWarn}))}
 		runTo(t, &worker, 20, "quickstart="+name, "random.seed=1")
 		q, _ := quickstart.Named(name)
 		for _, r := range worker.Records {
@@ -113,7 +113,7 @@ func TestErrorsAndWarningsDoNotRepeatAFile(t *testing.T) {
 		{setting: "schema.string=" + optionsIn("string", pipe, "json"), want: "not a regular file"},
 	} {
 		var shown bytes.Buffer
-		worker := connectortest.Source{Common: connectortest.Common{Logger: slog.New(slog.NewTextHandler(&shown, nil))}}
+		worker := connectortest.Source{Logger: slog.New(slog.NewTextHandler(&shown, nil))}
 		if _, err := open(t, &worker, c.setting); connect.IsFatal(err) {
 			shown.WriteString(err.Error())
 		}

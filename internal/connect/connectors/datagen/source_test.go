@@ -81,7 +81,7 @@ func TestRecordsAndSeedsEqualThoseOfJava(t *testing.T) {
 		must(t, err)
 		run := fmt.Sprint(file, " of task ", task)
 		if workers[run] == nil {
-			workers[run] = &connectortest.Source{Common: connectortest.Common{Index: task, Count: 3}}
+			workers[run] = &connectortest.Source{Index: task, Count: 3}
 		}
 		worker := workers[run]
 		n := len(worker.Records)
@@ -162,7 +162,7 @@ func TestTasksHaveTheirOwnRecordsAndOffsets(t *testing.T) {
 	}
 	seen := map[int64]bool{}
 	for id := range 3 {
-		worker := connectortest.Source{Common: connectortest.Common{Index: id, Count: 3}}
+		worker := connectortest.Source{Index: id, Count: 3}
 		runTo(t, &worker, 1, "quickstart=users", "random.seed=1")
 		seen[worker.Records[0].Value.Elements()[0].Int()] = true
 		if worker.Committed(connect.Position{"task.id": id}) == nil {

@@ -91,7 +91,7 @@ func currentVersion(reason string) int64 {
 func (s *sink) noteConflict(c conflict) {
 	all := &s.conflicts
 	key := documentVersion{document: c.document, version: c.current}
-	r := ignored{TopicPartition: client.TopicPartition{Topic: c.origin.Topic, Partition: c.origin.Partition}, offset: c.origin.Offset, target: c.target}
+	r := ignored{Topic: c.origin.Topic, Partition: c.origin.Partition, offset: c.origin.Offset, target: c.target}
 	switch {
 	case c.overtaken:
 	case c.target.ignoreKey: // Only the same record has an id that is made of its offset.

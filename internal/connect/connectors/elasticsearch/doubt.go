@@ -33,7 +33,7 @@ type recordID struct {
 }
 
 func idOf(r *client.Record) recordID {
-	return recordID{TopicPartition: client.TopicPartition{Topic: r.Topic, Partition: r.Partition}, offset: r.Offset}
+	return recordID{Topic: r.Topic, Partition: r.Partition, offset: r.Offset}
 }
 
 // doubts belongs to the task's goroutine.

@@ -227,7 +227,7 @@ var errBadAvro = errors.New("the Avro file is damaged")
 // readAvroFile calls visit for each record of an object container file.
 func readAvroFile(data []byte, visit func(record) error) error {
 	data, ok := bytes.CutPrefix(data, []byte(avro.Magic))
-	file := avroReader{Reader: avro.Reader{Data: data}}
+	file := avroReader{Data: data}
 	header := map[string][]byte{}
 	file.each(func() {
 		key := string(file.Bytes())
@@ -251,7 +251,7 @@ func readAvroFile(data []byte, visit func(record) error) error {
 		if err != nil {
 			return err
 		}
-		block := avroReader{Reader: avro.Reader{Data: plain}, steps: 4 * len(plain)}
+		block := avroReader{Data: plain, steps: 4 * len(plain)}
 		for ; count > 0; count-- {
 			r, _ := block.value(schema).(record)
 			if block.Err != nil {

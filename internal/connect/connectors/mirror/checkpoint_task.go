@@ -178,7 +178,7 @@ func (t *checkpointTask) translateAll(ctx context.Context) (map[checkpointKey]ch
 			downstream = -1
 			untranslated[p] = true
 		}
-		next[checkpointKey{group: group, TopicPartition: p}] = checkpoint{offsetPair: offsetPair{upstream: offset.Offset, downstream: downstream}, metadata: offset.Metadata}
+		next[checkpointKey{group: group, TopicPartition: p}] = checkpoint{upstream: offset.Offset, downstream: downstream, metadata: offset.Metadata}
 		histories[p] = history
 	})
 	if err != nil {

@@ -18,7 +18,7 @@ import (
 
 func TestCopyKeepsEveryPartOfARecord(t *testing.T) {
 	task := &sourceTask{sourceConnector: configured(t)}
-	p := &partitionCopy{TopicPartition: client.TopicPartition{Topic: "t", Partition: 3}, remote: "A.t"}
+	p := &partitionCopy{Topic: "t", Partition: 3, remote: "A.t"}
 	records := []*client.Record{
 		{Key: []byte("k"), Value: []byte("v"), Timestamp: time.UnixMilli(5), Headers: []client.Header{{Key: "h", Value: []byte("1")}, {Key: "h"}}},
 		{Key: []byte{}, Timestamp: time.UnixMilli(0), Headers: []client.Header{{Key: "", Value: []byte{}}}},
@@ -96,9 +96,9 @@ func TestRestartedCheckpointTaskContinuesFromItsCheckpoints(t *testing.T) {
 	t.Parallel()
 	a := newSite(t, kafkatest.Topic("t", 1), kafkatest.Topic("A.t", 1), kafkatest.Topic("A.checkpoints.internal", 1), kafkatest.Topic("mm2-offset-syncs.B.internal", 1))
 	p := client.TopicPartition{Topic: "t"}
-	key := checkpointKey{group: "g", TopicPartition: client.TopicPartition{Topic: "A.t"}}
+	key := checkpointKey{group: "g", Topic: "A.t"}
 	_, err := a.producer.SendSync(t.Context(), client.ProducerRecord{Topic: "A.checkpoints.internal", Key: key.encode(),
-		Value: checkpoint{offsetPair: offsetPair{upstream: 60, downstream: 30}}.encode()})
+		Value: checkpoint{upstream: 60, downstream: 30}.encode()})
 	must(t, err)
 	a.commit("g", "A.t", 30)
 	source, err := new(connectortest.Source).Open(t.Context(), connectortest.New[connect.SourceConnector](t, Plugins(), "MirrorCheckpointConnector", map[string]string{
@@ -119,16 +119,16 @@ func TestRestartedCheckpointTaskContinuesFromItsCheckpoints(t *testing.T) {
 	addSync(0, 0)
 	addSync(100, 50)
 	// The remaining syncs translate less exactly than those before the restart did.
-	expect(70, checkpoint{offsetPair: offsetPair{upstream: 60, downstream: 30}})
+	expect(70, checkpoint{upstream: 60, downstream: 30})
 	// The group has rewound, and the offset in the target is still the task's own.
-	expect(10, checkpoint{offsetPair: offsetPair{upstream: 10, downstream: 1}, metadata: "m"})
+	expect(10, checkpoint{upstream: 10, downstream: 1, metadata: "m"})
 	must(t, task.commitOffsets(t.Context()))
 	if got := a.committed("g", "A.t")(); got != "1" {
 		t.Errorf("the offset in the target is %s", got)
 	}
-	expect(100, checkpoint{offsetPair: offsetPair{upstream: 100, downstream: 50}, metadata: "m"})
+	expect(100, checkpoint{upstream: 100, downstream: 50, metadata: "m"})
 	// The remote topic is created again, and grows beyond the old checkpoint.
 	addSync(100, 0)
 	addSync(200, 100)
-	expect(110, checkpoint{offsetPair: offsetPair{upstream: 110, downstream: 1}, metadata: "m"})
+	expect(110, checkpoint{upstream: 110, downstream: 1, metadata: "m"})
 }

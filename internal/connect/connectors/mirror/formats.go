@@ -67,7 +67,7 @@ func decodeCheckpoint(key, value []byte) (checkpointKey, checkpoint, error) {
 	v := kbin.Reader{Src: value}
 	version := v.Int16()
 	id := checkpointKey{group: k.String(), TopicPartition: readPartition(&k)}
-	c := checkpoint{offsetPair: offsetPair{upstream: v.Int64(), downstream: v.Int64()}, metadata: v.String()}
+	c := checkpoint{upstream: v.Int64(), downstream: v.Int64(), metadata: v.String()}
 	if !k.Ok() || !v.Ok() || version != formatVersion {
 		return id, c, errFormat
 	}

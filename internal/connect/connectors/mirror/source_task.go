@@ -238,7 +238,7 @@ func (t *sourceTask) copy(batch connect.Batch, p *partitionCopy, records []*clie
 			if due {
 				p.synced = r.Offset
 			}
-			err = batch.AddThen(&t.record, t.writer.callback(offsetSync{partition: p, offsetPair: offsetPair{upstream: r.Offset}, due: due}))
+			err = batch.AddThen(&t.record, t.writer.callback(offsetSync{partition: p, upstream: r.Offset, due: due}))
 		}
 		if err != nil {
 			return err

@@ -77,7 +77,7 @@ func TestFormats(t *testing.T) {
 		"00017400000002":                             appendPartition(nil, p),
 		"00000000000000070000000000000005":           offsetPair{upstream: 7, downstream: 5}.append(nil),
 		"00016700017400000002":                       checkpointKey{group: "g", TopicPartition: p}.encode(),
-		"00000000000000000007000000000000000500016d": checkpoint{offsetPair: offsetPair{upstream: 7, downstream: 5}, metadata: "m"}.encode(),
+		"00000000000000000007000000000000000500016d": checkpoint{upstream: 7, downstream: 5, metadata: "m"}.encode(),
 		"000141000142":                               key,
 		"00000000000000000102":                       value,
 	} {
@@ -88,7 +88,7 @@ func TestFormats(t *testing.T) {
 }
 
 func FuzzDecode(f *testing.F) {
-	f.Add(checkpointKey{group: "g", TopicPartition: client.TopicPartition{Topic: "t"}}.encode(), checkpoint{}.encode())
+	f.Add(checkpointKey{group: "g", Topic: "t"}.encode(), checkpoint{}.encode())
 	f.Add(appendPartition(nil, client.TopicPartition{Topic: "t"}), offsetPair{upstream: 1, downstream: 2}.append(nil))
 	f.Add([]byte{255, 255}, []byte{})
 	f.Fuzz(func(t *testing.T, key, value []byte) {

@@ -99,7 +99,7 @@ type refusal string
 func (r refusal) Error() string { return string(r) }
 
 func (c *connector) startSession(conn net.Conn, clientID string) (resumed bool, err error) {
-	request := packets.ConnectPacket{FixedHeader: packets.FixedHeader{MessageType: packets.Connect}, ProtocolName: "MQTT", ProtocolVersion: 4,
+	request := packets.ConnectPacket{MessageType: packets.Connect, ProtocolName: "MQTT", ProtocolVersion: 4,
 		ClientIdentifier: clientID, CleanSession: c.cleanSession, Keepalive: uint16(c.keepAlive),
 		UsernameFlag: c.username != "", Username: c.username, PasswordFlag: c.username != "" && c.password != "", Password: []byte(c.password)}
 	if err := request.Write(conn); err != nil {

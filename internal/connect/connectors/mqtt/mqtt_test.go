@@ -33,7 +33,7 @@ func configure(more map[string]string) (*connector, error) {
 }
 
 func message(id uint16, qos byte, payload string) *packets.PublishPacket {
-	return &packets.PublishPacket{FixedHeader: packets.FixedHeader{MessageType: packets.Publish, Qos: qos}, TopicName: "a/b", MessageID: id, Payload: []byte(payload)}
+	return &packets.PublishPacket{MessageType: packets.Publish, Qos: qos, TopicName: "a/b", MessageID: id, Payload: []byte(payload)}
 }
 
 // broker is the other end of a task's connection.
@@ -126,7 +126,7 @@ func TestAcknowledgementsFollowKafkaInOrder(t *testing.T) {
 	b.pollUntil(&batch, func() bool { return len(batch.deliver) >= 3 })
 	// The response to PUBREL shows that nothing was written before it.
 	expectNothing := func() {
-		b.send(&packets.PubrelPacket{FixedHeader: packets.FixedHeader{MessageType: packets.Pubrel, Qos: 1}, MessageID: 99})
+		b.send(&packets.PubrelPacket{MessageType: packets.Pubrel, Qos: 1, MessageID: 99})
 		must(t, b.source.Poll(t.Context(), &batch))
 		b.expect("*packets.PubcompPacket 99")
 	}
@@ -167,7 +167,7 @@ func TestRemovedFilterIsUnsubscribed(t *testing.T) {
 		t.Errorf("unsubscribed from %v", got)
 	}
 	b.expect("*packets.SubscribePacket 1")
-	b.send(&packets.SubackPacket{FixedHeader: packets.FixedHeader{MessageType: packets.Suback}, MessageID: 1, ReturnCodes: []byte{1}})
+	b.send(&packets.SubackPacket{MessageType: packets.Suback, MessageID: 1, ReturnCodes: []byte{1}})
 	must(t, worker.PollUntil(t.Context(), b.source, func() bool { return worker.Committed(connect.Position{"client_id": "id"})["topics"] == "a/#" }))
 }
 

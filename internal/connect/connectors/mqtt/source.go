@@ -67,10 +67,10 @@ func (c *connector) OpenSource(ctx context.Context, task connect.SourceTask) (co
 	}
 	removed := slices.DeleteFunc(strings.Split(earlier, ","), func(f string) bool { return f == "" || slices.Contains(c.filters, f) })
 	if len(removed) > 0 {
-		s.writer.send(&packets.UnsubscribePacket{FixedHeader: packets.FixedHeader{MessageType: packets.Unsubscribe, Qos: 1}, MessageID: unsubscribeID, Topics: removed})
+		s.writer.send(&packets.UnsubscribePacket{MessageType: packets.Unsubscribe, Qos: 1, MessageID: unsubscribeID, Topics: removed})
 	}
 	// A resumed session subscribes too: its creator may have died before it did.
-	s.writer.send(&packets.SubscribePacket{FixedHeader: packets.FixedHeader{MessageType: packets.Subscribe, Qos: 1}, MessageID: subscribeID,
+	s.writer.send(&packets.SubscribePacket{MessageType: packets.Subscribe, Qos: 1, MessageID: subscribeID,
 		Topics: c.filters, Qoss: bytes.Repeat([]byte{byte(c.qos)}, len(c.filters))})
 	return s, nil
 }
@@ -180,7 +180,7 @@ func (s *source) handle(ctx context.Context, batch connect.Batch, packet packets
 		}
 		return err
 	case *packets.PubrelPacket:
-		s.writer.send(&packets.PubcompPacket{FixedHeader: packets.FixedHeader{MessageType: packets.Pubcomp}, MessageID: p.MessageID})
+		s.writer.send(&packets.PubcompPacket{MessageType: packets.Pubcomp, MessageID: p.MessageID})
 	case *packets.SubackPacket:
 		return s.subscribed(batch, p.ReturnCodes)
 	case *packets.PingrespPacket, *packets.UnsubackPacket:

@@ -27,7 +27,7 @@ func TestOversizedMessageIsAcknowledgedOnlyIfItIsSkipped(t *testing.T) {
 		}
 		// The responses to two PUBRELs show that nothing was written before or between them.
 		for range 2 {
-			b.send(&packets.PubrelPacket{FixedHeader: packets.FixedHeader{MessageType: packets.Pubrel, Qos: 1}, MessageID: 99})
+			b.send(&packets.PubrelPacket{MessageType: packets.Pubrel, Qos: 1, MessageID: 99})
 			must(t, worker.Poll(t.Context(), b.source))
 			b.expect("*packets.PubcompPacket 99")
 		}

@@ -274,7 +274,7 @@ func (b *heldBatch) AddOrSkip(_ *connect.Record, _ string, done, skipped func(cl
 }
 
 func inKafka(offset int64) client.RecordMetadata {
-	return client.RecordMetadata{TopicPartition: client.TopicPartition{Topic: "t"}, Offset: offset}
+	return client.RecordMetadata{Topic: "t", Offset: offset}
 }
 
 // receive has the broker deliver the next messages, and the source add them.

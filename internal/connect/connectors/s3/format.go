@@ -83,7 +83,7 @@ func (c *connector) newOutput(class, prefix string, pool *blockPool) (output, er
 	case avroFormat:
 		compressor, err := newCompressor(c.avroCodec, -1)
 		return output{
-			format:      &avroRows{blockFormat: blockFormat{pool: pool, compressor: compressor}, options: c.avro},
+			format:      &avroRows{pool: pool, compressor: compressor, options: c.avro},
 			extension:   prefix + ".avro",
 			contentType: "application/avro",
 		}, err

@@ -55,8 +55,8 @@ func New(config Config) *Client {
 	c := &Client{config: config}
 	c.http = httpclient.New(httpclient.Options{Timeout: requestTimeout, TLS: config.TLS, IdleConnections: 1, IdleTimeout: 20 * time.Second})
 	if config.TokenURL != "" {
-		c.tokens = &oauth.ClientCredentials{RefreshFactor: 0.8, Request: oauth.Request{Transport: c.http.Transport, Timeout: requestTimeout, URL: config.TokenURL,
-			ClientID: config.ClientID, Secret: config.ClientSecret, Scope: config.Scope}}
+		c.tokens = &oauth.ClientCredentials{RefreshFactor: 0.8, Transport: c.http.Transport, Timeout: requestTimeout, URL: config.TokenURL,
+			ClientID: config.ClientID, Secret: config.ClientSecret, Scope: config.Scope}
 	}
 	return c
 }

@@ -26,14 +26,14 @@ func NewWriter(s *connect.Schema, o Options) (*Writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newWriter(s, text, binder{mapper: mapper{Options: o}, own: true})
+	return newWriter(s, text, binder{Options: o, own: true})
 }
 
 // NewWriterFor returns a Writer with a given Avro schema. It matches fields by name, leaves out
 // those that the Avro schema lacks, and writes the defaults of those that s lacks.
 func NewWriterFor(s *connect.Schema, text string, o Options) (*Writer, error) {
 	own, err := SchemaText(s, o)
-	return newWriter(s, text, binder{mapper: mapper{Options: o}, own: err == nil && own == text})
+	return newWriter(s, text, binder{Options: o, own: err == nil && own == text})
 }
 
 func newWriter(s *connect.Schema, text string, b binder) (*Writer, error) {

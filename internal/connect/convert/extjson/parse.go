@@ -44,7 +44,7 @@ func ParseValue(dst []byte, text string) (bson.RawValue, error) {
 
 // ParsePrefix is like ParseValue, and also returns the text after the value and its white space.
 func ParsePrefix(dst []byte, text string) (value bson.RawValue, rest string, err error) {
-	p := parser{scanner: scanner{text: text}, out: dst}
+	p := parser{text: text, out: dst}
 	t := p.value()
 	if len(p.out)-len(dst) > math.MaxInt32 {
 		p.fail("the value is larger than 2 GiB")

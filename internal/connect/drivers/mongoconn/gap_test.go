@@ -48,7 +48,7 @@ func (l *cappedOplog) watch(t *testing.T) *Stream {
 		if l.opened > 50 {
 			t.Fatal("the stream opens cursors without end")
 		}
-		return &cappedCursor{fakeCursor: fakeCursor{at: o.After.Lookup("n").Int32()}, server: l}, nil
+		return &cappedCursor{at: o.After.Lookup("n").Int32(), server: l}, nil
 	}
 	check(t, s.start(t.Context()))
 	return s

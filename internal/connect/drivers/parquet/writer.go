@@ -113,7 +113,7 @@ func (w *Writer) FlushRowGroup() (pieces [][]byte, err error) {
 		group.Columns = append(group.Columns, column)
 		group.TotalByteSize = group.TotalByteSize + c.uncompressed
 		w.stats[i].merge(&c.Stats)
-		*c = chunk{Stats: Stats{Column: c.Column}}
+		*c = chunk{Column: c.Column}
 	}
 	group.TotalCompressedSize = w.offset - group.FileOffset
 	w.groups = append(w.groups, group)

@@ -210,7 +210,7 @@ func TestEagerDealsConnectorsBeforeTasks(t *testing.T) {
 
 func example() Assignment {
 	return Assignment{Leader: "m", LeaderURL: "u", ConfigOffset: 7, Delay: time.Second,
-		Change: Change{Jobs: []Job{{"x", -1}, {"x", 2}}, Revoked: []Job{{"y", 0}}}}
+		Jobs: []Job{{"x", -1}, {"x", 2}}, Revoked: []Job{{"y", 0}}}
 }
 
 func TestWireFormats(t *testing.T) {

@@ -91,8 +91,8 @@ func (a Assignment) Encode(version Version) []byte {
 func DecodeAssignment(data []byte) (Assignment, error) {
 	r := &kbin.Reader{Src: data}
 	version := Version(r.Int16())
-	a := Assignment{ConfigMismatch: r.Int16() != 0, Leader: r.String(), LeaderURL: r.String(), ConfigOffset: r.Int64()}
-	a.Jobs = readJobs(r)
+	a := Assignment{ConfigMismatch: r.Int16() != 0, Leader: r.String(), LeaderURL: r.String(), ConfigOffset: r.Int64(),
+		Jobs: readJobs(r)}
 	if version > V0 {
 		a.Revoked = readJobs(r)
 		a.Delay = time.Duration(max(r.Int32(), 0)) * time.Millisecond

@@ -156,7 +156,7 @@ func (l *loop) join(snapshot *store.Snapshot) {
 	join := l.pending
 	l.pending = nil
 	if l.Group == nil {
-		all := assign.Assignment{LeaderURL: l.URL, ConfigOffset: snapshot.Offset, Change: assign.Change{Jobs: snapshot.Jobs()}}
+		all := assign.Assignment{LeaderURL: l.URL, ConfigOffset: snapshot.Offset, Jobs: snapshot.Jobs()}
 		l.applyAssignment(all, 0, assign.V0, "")
 		l.reconcile()
 		return

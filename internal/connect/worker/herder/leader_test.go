@@ -80,7 +80,7 @@ func idleLeader(t *testing.T, later ...store.Record) (*worker, *laggingLog, *bro
 	group.ExactlyOnce = "enabled"
 	log := &laggingLog{unread: slices.Concat([]store.Record{store.ConnectorRecord("a", configOf("a", 2))},
 		store.TaskRecords("a", []map[string]string{{"part": "0"}, {"part": "1"}}), []store.Record{store.FencingRecord("a", 2)}, later)}
-	runner := &brokenRunner{fakeRunner: fakeRunner{world: &world{t: t}}, topic: log}
+	runner := &brokenRunner{world: &world{t: t}, topic: log}
 	h, err := New(Config{Runner: runner, URL: "http://127.0.0.1:1", Group: group, Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)

@@ -74,7 +74,7 @@ func (r *Registry) Build(config, worker map[string]string) (*Connector, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Connector{Instance: entry.New(), Settings: Settings{kind: entry.Kinds[0]}, Report: Report{Class: entry.Name, Kind: entry.Kinds[0]}}
+	c := &Connector{Instance: entry.New(), kind: entry.Kinds[0], Report: Report{Class: entry.Name, Kind: entry.Kinds[0]}}
 	b := builder{registry: r, config: config, report: &c.Report}
 	whole := section{properties: config, owner: "connector.class"}
 	notCommon := c.Report.configure(&c.Settings, whole)

@@ -52,7 +52,7 @@ func (r *Report) Fail(name, message string) {
 	at := slices.IndexFunc(r.Keys, func(key Checked) bool { return key.Name == name })
 	if at < 0 {
 		at = len(r.Keys)
-		r.Keys = append(r.Keys, Checked{Definition: connect.Definition{Name: name, Type: "STRING", Importance: "LOW"}})
+		r.Keys = append(r.Keys, Checked{Name: name, Type: "STRING", Importance: "LOW"})
 	}
 	r.Keys[at].Errors = append(r.Keys[at].Errors, message)
 }

@@ -109,7 +109,7 @@ func (c *Configs) applyLocked(r Record) error {
 
 func (c *Configs) entry(name string) *entry {
 	if c.entries[name] == nil {
-		c.entries[name] = &entry{Connector: Connector{Name: name}}
+		c.entries[name] = &entry{Name: name}
 	}
 	return c.entries[name]
 }
@@ -130,7 +130,7 @@ func (c *Configs) applyConnector(name string, r Record) error {
 		if e.Config != nil {
 			c.jobsVersion = c.offset
 		}
-		*e = entry{Connector: Connector{Name: name, Target: e.Target, FencedCount: e.FencedCount, FencedVersion: e.FencedVersion}}
+		*e = entry{Name: name, Target: e.Target, FencedCount: e.FencedCount, FencedVersion: e.FencedVersion}
 		c.forgetIfEmpty(e)
 		return nil
 	}

@@ -57,7 +57,7 @@ func newWorldWith(t *testing.T, broker kafkatest.Option, exactlyOnce bool, prope
 		{Name: "test.HeadedConverter", New: func() connect.Configurable { return &headedConverter{} }},
 		{Name: "test.SiteConverter", New: func() connect.Configurable { return &siteConverter{} }},
 		{Name: "test.Stamp", New: func() connect.Configurable { return &stamp{w: w} }},
-		{Name: "test.PlannedSourceConnector", New: func() connect.Configurable { return &plannedSource{numberSource: numberSource{w: w}} }},
+		{Name: "test.PlannedSourceConnector", New: func() connect.Configurable { return &plannedSource{w: w} }},
 		{Name: "test.Drop", New: func() connect.Configurable { return drop{} }},
 		{Name: "test.Odd", New: func() connect.Configurable { return odd{} }},
 	})

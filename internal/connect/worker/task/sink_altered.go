@@ -22,7 +22,7 @@ type recordID struct {
 
 // wasAltered notes an altered record, and reports whether it is counted already, as for another field or attempt.
 func (s *sink) wasAltered(origin *client.Record) bool {
-	id := recordID{TopicPartition: client.TopicPartition{Topic: origin.Topic, Partition: origin.Partition}, offset: origin.Offset}
+	id := recordID{Topic: origin.Topic, Partition: origin.Partition, offset: origin.Offset}
 	if _, found := s.altered[id]; found {
 		return true
 	}

@@ -3,6 +3,7 @@ package task
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"barnabas/client"
@@ -81,9 +82,8 @@ func (s *sink) take(records client.Records) error {
 	if s.unput == nil {
 		s.unput = client.Offsets{}
 	}
-	for partition, offset := range next { // also those that moved past markers only
-		s.unput[partition] = offset
-	}
+	// also those that moved past markers only
+	maps.Copy(s.unput, next)
 	return s.deadLetters.flush(s.ctx)
 }
 

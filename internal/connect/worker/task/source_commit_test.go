@@ -239,7 +239,7 @@ func TestOwnOffsetsTopicTakesPrecedence(t *testing.T) {
 
 func TestUnmarkedRecordsAreCommittedOnlyAfterAWholePollOfAnInexactSource(t *testing.T) {
 	for _, exact := range []bool{false, true} {
-		s := &source{sender: sender{transactional: true}, unmarked: true, exact: exact}
+		s := &source{transactional: true, unmarked: true, exact: exact}
 		if s.canCommit(false) || s.canCommit(true) == exact {
 			t.Errorf("exact %v: within a poll %v, after it %v", exact, s.canCommit(false), s.canCommit(true))
 		}

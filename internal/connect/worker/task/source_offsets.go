@@ -3,6 +3,7 @@ package task
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 
 	"barnabas/client"
@@ -47,9 +48,7 @@ func (s *sourceOffsets) load(ctx context.Context) (offsets.Set, error) {
 		return set, classify(err)
 	}
 	own, err := s.own.Load(ctx, s.name)
-	for id, entry := range own {
-		set[id] = entry
-	}
+	maps.Copy(set, own)
 	return set, classify(err)
 }
 

@@ -24,7 +24,7 @@ var (
 func readAllowed(s *httpd.Settings, key string) []string {
 	property := "-Dorg.apache.kafka.sasl." + strings.TrimPrefix(key, "barnabas.") + "="
 	fallback := ""
-	for _, option := range strings.Fields(os.Getenv("KAFKA_OPTS")) {
+	for option := range strings.FieldsSeq(os.Getenv("KAFKA_OPTS")) {
 		if list, ok := strings.CutPrefix(option, property); ok {
 			fallback = strings.Trim(list, `"'`)
 		}

@@ -48,8 +48,9 @@ func pages(all []connect.Plugin) (map[string]string, error) {
 			families[name] = append(list, s)
 		}
 	}
-	index := "# Configuration keys of Connect\n\n" + generated + " [Workers](../workers.md) lists the keys of a worker.\n\n" +
-		"| Page | Plugins |\n|---|---|\n| [common](common.md) | Keys of every source and sink connector |\n"
+	var index strings.Builder
+	index.WriteString("# Configuration keys of Connect\n\n" + generated + " [Workers](../workers.md) lists the keys of a worker.\n\n" +
+		"| Page | Plugins |\n|---|---|\n| [common](common.md) | Keys of every source and sink connector |\n")
 	out := map[string]string{"common.md": "# Keys of every connector\n\n" + generated + "\n" + sectionsText([]section{
 		{title: "Sources", keys: plugins.CommonDefinitions(plugins.Source)},
 		{title: "Sinks", keys: plugins.CommonDefinitions(plugins.Sink)},
@@ -61,9 +62,9 @@ func pages(all []connect.Plugin) (map[string]string, error) {
 		for _, s := range families[name] {
 			titles = append(titles, s.title)
 		}
-		index += fmt.Sprintf("| [%s](%[1]s.md) | %s |\n", name, strings.Join(titles, ", "))
+		fmt.Fprintf(&index, "| [%s](%[1]s.md) | %s |\n", name, strings.Join(titles, ", "))
 	}
-	out["README.md"] = index
+	out["README.md"] = index.String()
 	return out, nil
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"net/url"
 	"strconv"
 	"strings"
@@ -312,10 +313,7 @@ func (r *resolver) child(v jsontree.Value, token string) jsontree.Value {
 	}
 	children := r.children[v.ID()]
 	if children == nil && v.Len() <= maxNodes {
-		children = make(map[string]jsontree.Value, v.Len())
-		for name, member := range v.Members() {
-			children[name] = member
-		}
+		children = maps.Collect(v.Members())
 		for i, item := range v.Items() {
 			children[strconv.Itoa(i)] = item
 		}

@@ -5,6 +5,8 @@
 // allocating.
 package jsontree
 
+import "maps"
+
 import "iter"
 
 // Kind is the JSON type of a value.
@@ -128,10 +130,7 @@ func appendUnique(dst, v Value) Value {
 		dst = appendUnique(dst, item)
 	}
 	if v.Kind() == Object {
-		last := make(map[string]Value, v.Len())
-		for key, member := range v.Members() {
-			last[key] = member
-		}
+		last := maps.Collect(v.Members())
 		dst[at].len = int32(len(last))
 		for key := range v.Members() {
 			if member, ok := last[key]; ok {

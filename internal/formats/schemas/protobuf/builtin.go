@@ -57,13 +57,14 @@ func builtinText(path string) string {
 	const header = `syntax = "proto3"; package `
 	switch path {
 	case metaPath:
-		text := header + `confluent; import "google/protobuf/descriptor.proto";
+		var text strings.Builder
+		text.WriteString(header + `confluent; import "google/protobuf/descriptor.proto";
 			message Meta { string doc = 1; map<string, string> params = 2; repeated string tags = 3; repeated Rule rules = 4; }
-			message Rule { string name = 1; string doc = 2; string expr = 3; string sql = 4; }`
+			message Rule { string name = 1; string doc = 2; string expr = 3; string sql = 4; }`)
 		for _, e := range [][2]string{{"File", "file"}, {"Message", "message"}, {"Field", "field"}, {"Enum", "enum"}, {"EnumValue", "enum_value"}} {
-			text += fmt.Sprintf("extend google.protobuf.%sOptions { Meta %s_meta = %d; }", e[0], e[1], metaNumber)
+			fmt.Fprintf(&text, "extend google.protobuf.%sOptions { Meta %s_meta = %d; }", e[0], e[1], metaNumber)
 		}
-		return text
+		return text.String()
 	case "confluent/type/decimal.proto", "confluent/types/decimal.proto":
 		return header + `confluent.type; message Decimal { bytes value = 1; uint32 precision = 2; int32 scale = 3; }`
 	case "confluent/type/variant.proto":
@@ -132,9 +133,10 @@ func googleType(file string) string {
 
 // enumText declares an enum whose values count from zero.
 func enumText(name, values string) string {
-	text := "enum " + name + " {"
+	var text strings.Builder
+	text.WriteString("enum " + name + " {")
 	for i, value := range strings.Fields(values) {
-		text += fmt.Sprintf(" %s = %d;", value, i)
+		fmt.Fprintf(&text, " %s = %d;", value, i)
 	}
-	return text + " }"
+	return text.String() + " }"
 }

@@ -26,7 +26,7 @@ func parseOutline(text string) (*outline, error) { return outlineParser{}.parse(
 func (p outlineParser) parse(text string) (*outline, error) {
 	p.rest = strings.TrimPrefix(text, "\ufeff")
 	p.line = 1
-	o := &outline{element: element{kind: fileElement}}
+	o := &outline{kind: fileElement}
 	for p.peek() != 0 {
 		p.fileStatement(o)
 	}

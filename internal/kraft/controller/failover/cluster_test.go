@@ -19,12 +19,12 @@ type cluster struct {
 }
 
 func target(id kafka.BrokerID) Target {
-	return Target{Registration: Registration{ID: id, Epoch: 10}, Address: fmt.Sprintf("broker-%d:9092", id)}
+	return Target{ID: id, Epoch: 10, Address: fmt.Sprintf("broker-%d:9092", id)}
 }
 
 // newCluster has verified the addresses of some brokers. Each is connected, and has just sent a heartbeat.
 func newCluster(t *testing.T, heartbeatInterval time.Duration, ids ...kafka.BrokerID) *cluster {
-	c := &cluster{Detector: Detector{HeartbeatInterval: heartbeatInterval}, t: t, clock: time.Unix(1000, 0)}
+	c := &cluster{HeartbeatInterval: heartbeatInterval, t: t, clock: time.Unix(1000, 0)}
 	var brokers []Broker
 	for _, id := range ids {
 		brokers = append(brokers, Broker{Target: target(id)})

@@ -15,7 +15,7 @@ func TestInvariants(t *testing.T) {
 		var (
 			d        Detector
 			now      = time.Unix(1000, 0)
-			b        = Broker{Target: Target{Registration: Registration{ID: 2, Epoch: 10}, Address: "a:1"}}
+			b        = Broker{ID: 2, Epoch: 10, Address: "a:1"}
 			inFlight []Target
 			open     int
 
@@ -93,7 +93,7 @@ func TestInvariants(t *testing.T) {
 func TestNewAddressMustBeVerifiedAgain(t *testing.T) {
 	var d Detector
 	now := time.Unix(1000, 0)
-	b := Broker{Target: Target{Registration: Registration{ID: 2, Epoch: 10}, Address: "old:1"}}
+	b := Broker{ID: 2, Epoch: 10, Address: "old:1"}
 	d.Activate()
 	d.SetBrokers([]Broker{b})
 	d.Due(now)

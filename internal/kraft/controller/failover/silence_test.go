@@ -11,7 +11,7 @@ import (
 // awaitingProbe returns an active detector whose only broker has had a probe outstanding since now.
 func awaitingProbe(t *testing.T, now time.Time) *Detector {
 	d := &Detector{HeartbeatInterval: 2 * time.Second}
-	b := Broker{Target: Target{Registration: Registration{ID: 2, Epoch: 10}, Address: "a:1"}}
+	b := Broker{ID: 2, Epoch: 10, Address: "a:1"}
 	d.SetBrokers([]Broker{b})
 	d.Due(now)
 	d.Probed(b.Target, Reached, now)

@@ -23,7 +23,7 @@ func (c *cutOff) Next() (record.Batch, error) {
 func TestAPartOfASnapshotIsNotLoaded(t *testing.T) {
 	l, _, _ := newLoader(t, nil)
 	f := &feed{t: t}
-	part := &cutOff{batches: batches{list: []record.Batch{f.batch(level(kafka.LatestMetadataVersion))}}}
+	part := &cutOff{list: []record.Batch{f.batch(level(kafka.LatestMetadataVersion))}}
 	if err := l.LoadSnapshot(10, 3, part); err == nil || l.Publish() {
 		t.Errorf("error %v, loaded up to %+v", err, l.Loaded().Position)
 	}

@@ -26,7 +26,7 @@ func checkRestoreKeys(t *testing.T, c *cluster, m *mutator) {
 		request := createTopic("t-new")
 		request.ValidateOnly = true
 		request.Topics[0].Configs = []kmsg.CreateTopicsRequestTopicConfig{{Name: key, Value: &value}}
-		p := probe{row: row{key: kmsg.CreateTopics, name: key, request: func(*cluster) kmsg.Request { return request }}, listener: broker, version: 2}
+		p := probe{key: kmsg.CreateTopics, name: key, request: func(*cluster) kmsg.Request { return request }, listener: broker, version: 2}
 		expect(p, map[string]string{
 			"all":                   "ok",
 			"only-topic-create":     "CLUSTER_AUTHORIZATION_FAILED",
@@ -34,7 +34,7 @@ func checkRestoreKeys(t *testing.T, c *cluster, m *mutator) {
 		})
 	}
 	request := importRequest{&kmsg.ProduceRequest{Acks: -1, Topics: []kmsg.ProduceRequestTopic{{TopicID: c.topicID, Partitions: []kmsg.ProduceRequestTopicPartition{{}}}}}}
-	p := probe{row: row{key: kmsg.Produce, name: "import", request: func(*cluster) kmsg.Request { return request }}, listener: broker, version: 13}
+	p := probe{key: kmsg.Produce, name: "import", request: func(*cluster) kmsg.Request { return request }, listener: broker, version: 13}
 	expect(p, map[string]string{
 		"all":                   "POLICY_VIOLATION", // The topic is not held.
 		"all-but-cluster-alter": "CLUSTER_AUTHORIZATION_FAILED",

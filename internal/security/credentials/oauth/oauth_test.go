@@ -27,8 +27,8 @@ func TestTokensAreCachedAndRefreshed(t *testing.T) {
 		_, _ = fmt.Fprintf(w, `{"access_token":"t%d","expires_in":100}`, issued.Add(1))
 	}))
 	defer server.Close()
-	c := &ClientCredentials{RefreshFactor: 0.8, Request: Request{Transport: server.Client().Transport, Timeout: testwait.Limit, URL: server.URL,
-		ClientID: "app", Secret: "hunter2&", Scope: "a b", Placement: EncodedInHeader}}
+	c := &ClientCredentials{RefreshFactor: 0.8, Transport: server.Client().Transport, Timeout: testwait.Limit, URL: server.URL,
+		ClientID: "app", Secret: "hunter2&", Scope: "a b", Placement: EncodedInHeader}
 	for _, step := range []struct {
 		second int64
 		status int32
@@ -49,7 +49,7 @@ func TestATokenWithoutALifetimeIsKeptOnlyForACallerThatDiscardsIt(t *testing.T) 
 			_, _ = fmt.Fprintf(w, `{"access_token":"t%d"}`, issued.Add(1))
 		}))
 		t.Cleanup(server.Close)
-		c := &ClientCredentials{Request: Request{Transport: server.Client().Transport, URL: server.URL}, RefreshFactor: 0.8, UntilDiscarded: untilDiscarded}
+		c := &ClientCredentials{Transport: server.Client().Transport, URL: server.URL, RefreshFactor: 0.8, UntilDiscarded: untilDiscarded}
 		got := []string{mustGet(t, c, time.Unix(0, 0)), mustGet(t, c, time.Unix(0, 0).AddDate(1, 0, 0))}
 		c.Discard()
 		got = append(got, mustGet(t, c, time.Unix(0, 0).AddDate(1, 0, 0)))
@@ -77,7 +77,7 @@ func TestCVE_2025_27817_TokenEndpointCannotRedirect(t *testing.T) {
 		http.Error(w, "hunter2", http.StatusTemporaryRedirect)
 	}))
 	defer server.Close()
-	c := &ClientCredentials{Request: Request{Transport: server.Client().Transport, Timeout: testwait.Limit, URL: server.URL + "/token", ClientID: "app", Secret: "s"}}
+	c := &ClientCredentials{Transport: server.Client().Transport, Timeout: testwait.Limit, URL: server.URL + "/token", ClientID: "app", Secret: "s"}
 	if _, err := c.Token(t.Context(), time.Unix(0, 0)); err == nil || strings.Contains(err.Error(), "hunter2") {
 		t.Errorf("got %v", err)
 	}
@@ -98,7 +98,7 @@ func TestAnErrorCodeIsShownIfItIsAShortToken(t *testing.T) {
 			http.Error(w, body, http.StatusBadRequest)
 		}))
 		t.Cleanup(server.Close)
-		c := &ClientCredentials{Request: Request{Transport: server.Client().Transport, URL: server.URL, ClientID: "app", Secret: "hunter2"}}
+		c := &ClientCredentials{Transport: server.Client().Transport, URL: server.URL, ClientID: "app", Secret: "hunter2"}
 		if _, err := c.Token(t.Context(), time.Unix(0, 0)); !strings.HasSuffix(fmt.Sprint(err), "400 Bad Request"+want) {
 			t.Errorf("%s: %v", body, err)
 		}

@@ -126,7 +126,7 @@ func start(r *backend.Request, body Start) (any, error) {
 		if distinct := slices.Compact(sorting.Sorted(slices.Values(m.To))); len(m.To) == 0 || len(distinct) != len(m.To) {
 			return nil, httpd.Errorf(400, "The partition %s-%d needs at least one broker, and none twice.", m.Topic, m.Partition)
 		}
-		moves[i] = plan.Move{Partition: plan.Partition{Topic: m.Topic, Number: m.Partition, Replicas: m.From}, Target: m.To}
+		moves[i] = plan.Move{Topic: m.Topic, Number: m.Partition, Replicas: m.From, Target: m.To}
 	}
 	run := runner(r)
 	run.Rate = body.Rate

@@ -167,7 +167,7 @@ func TestIDsAndReferencesSurviveAnyHistory(t *testing.T) {
 
 func TestEachLevelComparesItsDirectionsAndVersions(t *testing.T) {
 	enum := func(symbols string) Request {
-		return Request{Definition: Definition{Schema: `{"type":"enum","name":"E","symbols":[` + symbols + `]}`}}
+		return Request{Schema: `{"type":"enum","name":"E","symbols":[` + symbols + `]}`}
 	}
 	const a, ab, abc = `"a"`, `"a","b"`, `"a","b","c"`
 	// The new schema has the symbols a and b. A reader needs all the symbols of the writer.

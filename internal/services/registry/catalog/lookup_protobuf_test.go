@@ -56,7 +56,7 @@ func replayedProtobuf(t *testing.T, transactional bool, texts []string) protobuf
 }
 
 func protobufRequest(text string, normalize bool) Request {
-	return Request{Definition: Definition{Type: schemas.Protobuf, Schema: text}, Normalize: normalize}
+	return Request{Type: schemas.Protobuf, Schema: text, Normalize: normalize}
 }
 
 func (s protobufSubject) register(text string, normalize bool) *Version {

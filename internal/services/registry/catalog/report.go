@@ -162,7 +162,7 @@ func (s *Snapshot) versionProblem(v *Version, level Level, later int) string {
 	case later > 0:
 		return ""
 	}
-	if err := s.checkValid(&candidate{Request: Request{Definition: v.Definition}, subject: v.Subject, schema: schema}); err != nil {
+	if err := s.checkValid(&candidate{Definition: v.Definition, subject: v.Subject, schema: schema}); err != nil {
 		return fmt.Sprintf("a new version like version %d needs validateNewSchemas=false: %v", v.Version, err)
 	}
 	return ""

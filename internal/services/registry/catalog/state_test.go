@@ -12,7 +12,7 @@ func FuzzApply(f *testing.F) {
 	f.Fuzz(func(t *testing.T, key, value string) {
 		state := NewState(Defaults{Level: "BACKWARD"})
 		for _, subject := range []string{"s", "keeper"} {
-			_, records, err := state.Snapshot().Register(subject, Request{Definition: Definition{Schema: `"int"`}}, 0)
+			_, records, err := state.Snapshot().Register(subject, Request{Schema: `"int"`}, 0)
 			if err != nil || state.Apply(records[0]) != nil {
 				t.Fatal(err)
 			}
@@ -23,7 +23,7 @@ func FuzzApply(f *testing.F) {
 		if v := s.ByID(DefaultContext, 1, ""); v == nil || v.Schema != `"int"` || len(before.WithPrefix(":*:", Live)) != 2 {
 			t.Fatalf("id 1 is now %+v", v)
 		}
-		if v, _, err := s.Register("new", Request{Definition: Definition{Schema: `"bytes"`}}, 0); err == nil && v.ID == 1 {
+		if v, _, err := s.Register("new", Request{Schema: `"bytes"`}, 0); err == nil && v.ID == 1 {
 			t.Error("id 1 was given again")
 		}
 	})

@@ -107,7 +107,7 @@ func (s *Snapshot) TagVersion(subject string, number int32, t TagRequest, takenI
 		return nil, nil, err
 	}
 	// With Latest, an older version that has the result does not keep it from becoming the last one.
-	r := Request{Definition: v.Definition, Version: cmp.Or(t.NewVersion, Latest), TagEdits: TagEdits{TagsToAdd: t.TagsToAdd, TagsToRemove: t.TagsToRemove}}
+	r := Request{Definition: v.Definition, Version: cmp.Or(t.NewVersion, Latest), TagsToAdd: t.TagsToAdd, TagsToRemove: t.TagsToRemove}
 	r.Metadata = cmp.Or(t.Metadata, v.Metadata, &Metadata{})
 	r.RuleSet = t.RuleSet
 	if !absent(t.RulesToMerge) || len(t.RulesToRemove) > 0 {

@@ -34,7 +34,7 @@ func TestAStoredVersionIsCompatibleWithItsOwnSource(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			state := NewState(Defaults{Level: "FULL_TRANSITIVE"})
 			put(t, state, &Version{Subject: "s", Version: 1, ID: 1, Definition: d})
-			source := Request{Definition: Definition{Type: d.Type, Schema: d.Schema + "\n"}}
+			source := Request{Type: d.Type, Schema: d.Schema + "\n"}
 			for _, number := range []int32{AllVersions, Latest, 1} {
 				if problems, err := state.Snapshot().Check("s", source, number); err != nil || len(problems) > 0 {
 					t.Errorf("against %d: %q, %v", number, problems, err)
@@ -44,7 +44,7 @@ func TestAStoredVersionIsCompatibleWithItsOwnSource(t *testing.T) {
 				t.Errorf("in another subject: %v", err)
 			}
 			// The fault is no longer that of the last version.
-			put(t, state, &Version{Subject: "s", Version: 2, ID: 2, Definition: Definition{Schema: `"int"`}})
+			put(t, state, &Version{Subject: "s", Version: 2, ID: 2, Schema: `"int"`})
 			if problems, err := state.Snapshot().Check("s", source, 1); err != nil || len(problems) > 0 {
 				t.Errorf("against an earlier version: %q, %v", problems, err)
 			}
@@ -57,7 +57,7 @@ func TestAStoredVersionIsCompatibleWithItsOwnSource(t *testing.T) {
 
 func TestProtobufIsFoundWithoutTheReferenceOfAnUnusedImport(t *testing.T) {
 	s := storedProtobuf(t)
-	put(t, s.State, &Version{Subject: "b", Version: 1, ID: 9, Definition: Definition{Type: schemas.Protobuf, Schema: proto3 + `message B {}`}})
+	put(t, s.State, &Version{Subject: "b", Version: 1, ID: 9, Type: schemas.Protobuf, Schema: proto3 + `message B {}`})
 	const unused = proto3 + `package p; import "b.proto"; message A { N n = 2; map<string, N> m = 1; message N {} }`
 	const used = proto3 + `package p; import "b.proto"; message A { B b = 1; }`
 	for i, text := range []string{unused, used} {
@@ -132,10 +132,10 @@ func TestTheTextOfAVersionFindsThatVersion(t *testing.T) {
 	} {
 		state := NewState(Defaults{Level: "BACKWARD"})
 		for i, text := range texts {
-			put(t, state, &Version{Subject: "s", Version: int32(i + 1), ID: int32(i + 1), Definition: Definition{Type: format, Schema: text}})
+			put(t, state, &Version{Subject: "s", Version: int32(i + 1), ID: int32(i + 1), Type: format, Schema: text})
 		}
 		for i, text := range texts {
-			if v, err := state.Snapshot().Search("s", Request{Definition: Definition{Type: format, Schema: text}}, Live); err != nil || v.ID != int32(i+1) {
+			if v, err := state.Snapshot().Search("s", Request{Type: format, Schema: text}, Live); err != nil || v.ID != int32(i+1) {
 				t.Errorf("%s finds %+v, %v", text, v, err)
 			}
 		}
@@ -147,10 +147,10 @@ func TestALookupReadsItsRulesOnceForAllVersions(t *testing.T) {
 	allocations := func(versions int32, schema string) float64 {
 		state := NewState(Defaults{})
 		for n := range versions {
-			put(t, state, &Version{Subject: "s", Version: n + 1, ID: n + 1, Definition: Definition{Schema: `"int"`, RuleSet: json.RawMessage(`{}`)}})
+			put(t, state, &Version{Subject: "s", Version: n + 1, ID: n + 1, Schema: `"int"`, RuleSet: json.RawMessage(`{}`)})
 		}
 		return testing.AllocsPerRun(1, func() {
-			if v, err := state.Snapshot().Search("s", Request{Definition: Definition{Schema: schema, RuleSet: rules}}, Live); err == nil {
+			if v, err := state.Snapshot().Search("s", Request{Schema: schema, RuleSet: rules}, Live); err == nil {
 				t.Errorf("found %+v", v)
 			}
 		})

@@ -307,9 +307,9 @@ func (in *instance) getCommitted(r *httpd.Request) (any, error) {
 	for _, p := range partitions {
 		if at, exists := committed[p]; exists {
 			list.Offsets = append(list.Offsets, offsetEntry{
-				partitionEntry: partitionEntry{Topic: p.Topic, Partition: p.Partition},
-				Offset:         at.Offset,
-				Metadata:       at.Metadata,
+				Topic: p.Topic, Partition: p.Partition,
+				Offset:   at.Offset,
+				Metadata: at.Metadata,
 			})
 		}
 	}

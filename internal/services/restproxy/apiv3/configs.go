@@ -62,16 +62,16 @@ type scope struct {
 
 func (c call) clusterScope() (scope, error) {
 	return scope{
-		owner:    owner{ConfigType: "BROKER"},
-		resource: client.BrokerConfigs(""),
-		kind:     "KafkaClusterConfig",
-		entry:    func(name string) place { return c.root().child("broker-configs", "broker-config", name) },
+		ConfigType: "BROKER",
+		resource:   client.BrokerConfigs(""),
+		kind:       "KafkaClusterConfig",
+		entry:      func(name string) place { return c.root().child("broker-configs", "broker-config", name) },
 	}, nil
 }
 
 func (c call) scopeOfBroker(id int32) scope {
 	return scope{
-		owner:    owner{BrokerID: &id},
+		BrokerID: &id,
 		resource: client.BrokerConfigs(strconv.Itoa(int(id))),
 		kind:     "KafkaBrokerConfig",
 		entry:    func(name string) place { return c.brokerPlace(id).child("configs", "config", name) },
@@ -80,7 +80,7 @@ func (c call) scopeOfBroker(id int32) scope {
 
 func (c call) scopeOfTopic(topic string) scope {
 	return scope{
-		owner:    owner{Topic: topic},
+		Topic:    topic,
 		resource: client.TopicConfigs(topic),
 		kind:     "KafkaTopicConfig",
 		entry:    func(name string) place { return c.topicPlace(topic).child("configs", "config", name) },

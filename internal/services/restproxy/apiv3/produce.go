@@ -136,7 +136,7 @@ func (c call) produceBatch() (any, error) {
 		case report.written != nil:
 			response.Successes = append(response.Successes, batchSuccess{ID: ids[i], written: *report.written})
 		default:
-			response.Failures = append(response.Failures, batchFailure{ID: ids[i], Error: httpd.Error{Code: report.Code, Message: report.Message}})
+			response.Failures = append(response.Failures, batchFailure{ID: ids[i], Code: report.Code, Message: report.Message})
 		}
 	}
 	return response, nil

@@ -1,5 +1,7 @@
 package members
 
+import "slices"
+
 // maxNameBytes bounds the names that are compared. A longer one resembles no member.
 const maxNameBytes = 64
 
@@ -31,12 +33,7 @@ func isOneOf(name string, list []string) bool {
 		return false
 	}
 	given := appendLetters(make([]byte, 0, maxNameBytes), name)
-	for _, letters := range list {
-		if string(given) == letters {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(list, string(given))
 }
 
 // differInOne reports whether at most one letter is added, missing or replaced.

@@ -31,11 +31,12 @@ type writer struct {
 
 // writerFor returns a writer whose choices follow from the table.
 func (d Dialect) writerFor(t script.Table) writer {
-	text := t.Name + t.Options
+	var text strings.Builder
+	text.WriteString(t.Name + t.Options)
 	for _, c := range t.Columns {
-		text += c.Name + c.Type.SQL + c.Default
+		text.WriteString(c.Name + c.Type.SQL + c.Default)
 	}
-	return writer{Dialect: d, random: script.NewRandom(uint64(crc32.ChecksumIEEE([]byte(text)))), plain: t.Name == t.Copy}
+	return writer{Dialect: d, random: script.NewRandom(uint64(crc32.ChecksumIEEE([]byte(text.String())))), plain: t.Name == t.Copy}
 }
 
 func (w writer) pick(choices ...string) string { return script.Pick(w.random, choices...) }

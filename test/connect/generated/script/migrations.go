@@ -9,7 +9,7 @@ import (
 const maxTables = 5
 
 func (g *generator) newTable() *table {
-	t := &table{Table: Table{Copy: g.plainName("copy"), KeyKind: Pick(g.Random, PrimaryKey, PrimaryKey, PrimaryKey, UniqueKey, NoKey)}}
+	t := &table{Copy: g.plainName("copy"), KeyKind: Pick(g.Random, PrimaryKey, PrimaryKey, PrimaryKey, UniqueKey, NoKey)}
 	t.Name = g.tableName(t.KeyKind)
 	for range g.Between(1, 9) {
 		c := g.newColumn()

@@ -51,7 +51,7 @@ func newEvents(ctx context.Context, task connect.SourceTask, config *connector) 
 		cdc.Required("collection", connect.String), cdc.Required("ord", connect.Int32),
 		cdc.Optional("lsid", connect.String), cdc.Optional("txnNumber", connect.Int64), cdc.Optional("wallTime", connect.Int64),
 	}})
-	return &events{catalog: catalog{config: config, emitter: emitter, schemas: newSchemas(), known: map[string]*collection{}}}
+	return &events{config: config, emitter: emitter, schemas: newSchemas(), known: map[string]*collection{}}
 }
 
 // read emits a document of a snapshot. The marker is the value of source.snapshot.

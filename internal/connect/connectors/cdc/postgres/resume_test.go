@@ -19,7 +19,7 @@ const keepLog = "lsn.flush.mode=manual"
 var partition = connect.Position{"server": "p"}
 
 func TestEachOffsetFieldSurvivesARoundTrip(t *testing.T) {
-	want := offset{position: position{commit: 1 << 40, kind: "UPDATE", xid: 1<<32 - 1, change: 3, count: 4, last: 10, micros: 5},
+	want := offset{commit: 1 << 40, kind: "UPDATE", xid: 1<<32 - 1, change: 3, count: 4, last: 10, micros: 5,
 		history:  history{system: "7000000000000000001", timeline: timeline{id: 11, start: 12}, options: 13},
 		snapshot: &snapshotPosition{table: "s.t", complete: 6, row: 7, file: 8, xmin: 9}}
 	stored := want.encode()
@@ -162,7 +162,7 @@ func TestSlotThatLacksChangesStopsTheTask(t *testing.T) {
 
 func TestSlotMayBeAheadOfDebeziumsOffsetWhileItKeepsTheLog(t *testing.T) {
 	s := &source{connector: new(connector), endAtOpen: 100}
-	debezium := &offset{position: position{commit: 10, change: 20}, debezium: true}
+	debezium := &offset{commit: 10, change: 20, debezium: true}
 	if s.gap(&slotState{restart: 20, confirmed: 30}, debezium) != "" || s.gap(&slotState{restart: 21, confirmed: 30}, debezium) == "" {
 		t.Error("the slot's restart position does not decide")
 	}

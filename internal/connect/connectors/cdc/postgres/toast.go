@@ -91,12 +91,13 @@ func (s *stream) rowFilter(ctx context.Context, t *loggedTable) (string, error) 
 // or if the publication excludes that version of the row.
 func (s *stream) selectRow(ctx context.Context, t *loggedTable, q rowQuery) (*pgconn.Result, error) {
 	// The name may by now belong to another table, and it includes the rows of child tables.
-	condition := fmt.Sprintf("%d::oid IN (tableoid, pg_partition_root(tableoid)::oid)%s", t.oid, q.condition)
+	var condition strings.Builder
+	fmt.Fprintf(&condition, "%d::oid IN (tableoid, pg_partition_root(tableoid)::oid)%s", t.oid, q.condition)
 	var key [][]byte
 	for i, a := range t.attributes {
 		if slices.Contains(q.key, a.name) && s.after[i].kind == cellText {
 			key = append(key, append([]byte{}, s.after[i].text...))
-			condition += fmt.Sprintf(" AND %s = $%d", quote(a.name), len(key))
+			fmt.Fprintf(&condition, " AND %s = $%d", quote(a.name), len(key))
 		}
 	}
 	if len(key) == 0 || len(key) != len(q.key) {
@@ -109,10 +110,10 @@ func (s *stream) selectRow(ctx context.Context, t *loggedTable, q rowQuery) (*pg
 	if err != nil {
 		return nil, err
 	}
-	condition += " AND (" + filter + ")"
+	condition.WriteString(" AND (" + filter + ")")
 	ctx, cancel := s.catalog.limit(ctx)
 	defer cancel()
-	query := "SELECT " + strings.Join(q.list, ", ") + " FROM " + quote(t.id.Namespace, t.id.Name) + " WHERE " + condition + " LIMIT 2"
+	query := "SELECT " + strings.Join(q.list, ", ") + " FROM " + quote(t.id.Namespace, t.id.Name) + " WHERE " + condition.String() + " LIMIT 2"
 	return s.catalog.conn.ExecParams(ctx, query, key, nil, nil, nil).Read(), nil
 }
 

@@ -67,11 +67,12 @@ func StartKDC(t testing.TB, now func() time.Time, principals ...string) *KDC {
 
 // Realms returns the section of krb5.conf that names the KDC for Realm and others.
 func (k *KDC) Realms(others ...string) string {
-	text := "[realms]\n"
+	var text strings.Builder
+	text.WriteString("[realms]\n")
 	for _, realm := range append(others, Realm) {
-		text += realm + " = {\nkdc = tcp/" + k.Address + "\n}\n"
+		text.WriteString(realm + " = {\nkdc = tcp/" + k.Address + "\n}\n")
 	}
-	return text
+	return text.String()
 }
 
 // SetDialect makes the KDC follow the rules of a vendor.

@@ -3,6 +3,7 @@ package binlog
 import (
 	"errors"
 	"math/bits"
+	"slices"
 )
 
 // ErrMalformed reports an event that is shorter than its content or contradicts itself.
@@ -62,8 +63,8 @@ func (c *cursor) err() error {
 
 // LittleEndian returns the unsigned number in up to 8 bytes.
 func LittleEndian(b []byte) (n uint64) {
-	for i := len(b) - 1; i >= 0; i-- {
-		n = n<<8 | uint64(b[i])
+	for _, v := range slices.Backward(b) {
+		n = n<<8 | uint64(v)
 	}
 	return n
 }

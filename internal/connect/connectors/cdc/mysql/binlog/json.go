@@ -105,7 +105,7 @@ func (w *jsonWriter) container(kind byte, data []byte, depth int) bool {
 		keys.data = entries.take(count * (width + 2))
 	}
 	w.out = append(w.out, brackets[0])
-	for i := uint64(0); i < count; i++ {
+	for i := range count {
 		if i > 0 {
 			w.out = append(w.out, ',')
 		}

@@ -134,17 +134,17 @@ func (p *parser) constant() (DefaultKind, string) {
 
 // number joins the parts of a number, which the lexer splits at its signs and its point.
 func (p *parser) number() (DefaultKind, string) {
-	number := ""
+	var number strings.Builder
 	for range 6 {
 		if t := p.peek(); t.text == "" || t.kind == nameToken || !strings.Contains("+-.0123456789", t.text[:1]) {
 			break
 		}
-		number += p.next().text
+		number.WriteString(p.next().text)
 	}
-	if !strings.ContainsAny(number, "0123456789") {
+	if !strings.ContainsAny(number.String(), "0123456789") {
 		return NoDefault, ""
 	}
-	return TextDefault, strings.TrimPrefix(number, "+")
+	return TextDefault, strings.TrimPrefix(number.String(), "+")
 }
 
 func hexLiteral(digits string) (DefaultKind, string) {
