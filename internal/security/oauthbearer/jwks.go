@@ -19,6 +19,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 
 	"barnabas/internal/base/httpclient"
+	"barnabas/internal/base/textfile"
 	"barnabas/internal/security/credentials/tlsconfig"
 )
 
@@ -135,6 +136,10 @@ func (s *keySet) load(ctx context.Context) error {
 func parseKeys(data []byte) (keys []jose.JSONWebKey, err error) {
 	if len(data) > maxKeySetBytes {
 		return nil, fmt.Errorf("the key set is larger than %d bytes", maxKeySetBytes)
+	}
+	data, err = textfile.Decode(data)
+	if err != nil {
+		return nil, err
 	}
 	var set struct{ Keys []json.RawMessage }
 	if json.Unmarshal(data, &set) != nil || set.Keys == nil { // the error would quote the data

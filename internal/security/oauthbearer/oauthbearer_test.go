@@ -357,3 +357,9 @@ func FuzzKeySetAndClaims(f *testing.F) {
 		}
 	})
 }
+
+func TestAKeySetMayStartWithAByteOrderMark(t *testing.T) {
+	if keys, err := parseKeys(fmt.Appendf(nil, "\uFEFF%s", keySetOf(newKey("k")))); len(keys) != 1 || err != nil {
+		t.Errorf("got %d keys and %v", len(keys), err)
+	}
+}

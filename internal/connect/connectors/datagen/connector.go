@@ -102,7 +102,7 @@ func (c *connector) load(read func(path string) ([]byte, error)) (*model, error)
 	}
 	text, err := textfile.Decode(data)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %s is not text", keyFilename, c.schemaFile)
+		return nil, fmt.Errorf("%s: %s is not text in UTF-8, or in UTF-16 with a byte-order mark", keyFilename, c.schemaFile)
 	}
 	return newModel(string(text), o)
 }

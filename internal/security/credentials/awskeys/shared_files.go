@@ -1,12 +1,15 @@
 package awskeys
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
+
+	"barnabas/internal/base/textfile"
 
 	"github.com/aws/aws-sdk-go-v2/config"
 )
@@ -48,18 +51,26 @@ func ProfileRegion() string {
 	return profile.Region
 }
 
-// checkSharedFile returns an error if a shared file cannot be opened, because the SDK takes such a file
+// checkSharedFile returns an error if the SDK cannot open or decode a shared file, because it takes such a file
 // for an absent one. Without a named file, a home directory that the worker may not enter has no file.
 func checkSharedFile(named, standard string) error {
 	if _, err := os.Lstat(standard); err != nil && named == "" {
 		return nil
 	}
-	file, err := os.Open(cmp.Or(named, standard))
+	path := cmp.Or(named, standard)
+	data, err := textfile.ReadBytes(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	if err != nil {
 		return fmt.Errorf("a shared AWS file may name other credentials than the machine's role; make it readable or remove it: %w", err)
 	}
-	return file.Close()
+	isMarked := bytes.HasPrefix(data, []byte(textfile.Mark))
+	isWide := bytes.IndexByte(data, 0) >= 0
+	hasLoneCR := bytes.Count(data, []byte("\r")) > bytes.Count(data, []byte("\r\n"))
+	if isMarked || isWide || hasLoneCR {
+		return fmt.Errorf("%s may name other credentials than the machine's role, but AWS's SDK cannot read it; "+
+			"save it as UTF-8 without a byte-order mark, with LF or CRLF line ends", path)
+	}
+	return nil
 }

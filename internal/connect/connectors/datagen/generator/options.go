@@ -83,7 +83,7 @@ func (l *optionList) addLiterals(n *avro.Node, array jsontree.Value) {
 func (l *optionList) addJSON(n *avro.Node, data []byte) {
 	text, err := textfile.Decode(data)
 	if err != nil {
-		l.fail("options.file is not text")
+		l.fail("options.file is not text in UTF-8, or in UTF-16 with a byte-order mark")
 		return
 	}
 	// An array of the type has one encoding for every type, which a payload of only bytes lacks.
