@@ -304,7 +304,7 @@ func TestCycleSurvivesKills(t *testing.T) {
 	}
 }
 
-// Release 0.2 would drop records of a backlog, so each minute is sent when the one before has given its results.
+// Each minute is sent when the one before has given its results.
 func TestRollingUpgradeOfACycleDoesNotStall(t *testing.T) {
 	if *earlier == "" {
 		t.Skip("needs -earlier; .ci/run long streams builds it")
@@ -321,7 +321,6 @@ func TestRollingUpgradeOfACycleDoesNotStall(t *testing.T) {
 			for m := range 9 {
 				records, _ := cycleCases[name].minute(m)
 				produce(t, addr, records)
-				// A task of release 0.2 does not wait for a row, so a pair may lack its right side.
 				seen := 0
 				err := readOutput(t, addr, func(*client.Record) bool {
 					seen++

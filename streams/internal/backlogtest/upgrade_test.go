@@ -47,8 +47,7 @@ func (g *rollingGroup) replace(i int, program string, stepTime time.Duration) {
 	g.t.Cleanup(g.stops[i])
 }
 
-// Instances of release 0.2 commit no event time for their readers. The day arrives in steps, and each must
-// give its results while the instances are replaced one by one, and back.
+// The day arrives in steps, and each must give its results while the instances are replaced one by one, and back.
 func TestRollingUpgradeDoesNotStall(t *testing.T) {
 	if *earlier == "" {
 		t.Skip("needs -earlier; .ci/run long streams builds it")
@@ -69,7 +68,6 @@ func TestRollingUpgradeDoesNotStall(t *testing.T) {
 			records = append(records, recordAt("visits", fmt.Sprint("v", step, user), fmt.Sprint("u", user), step*3*3600))
 		}
 		produce(t, addr, records)
-		// Release 0.2 would drop records if the steps piled up.
 		awaitVisits(t, addr, (step+1)*users)
 		if step >= 1 {
 			awaitLines(t, addr, users, func(user int) string { return fmt.Sprint("minute u", user, " ", at((step-1)*3*3600).UnixMilli(), " 1") })
