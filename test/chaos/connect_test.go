@@ -9,9 +9,7 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -77,7 +75,6 @@ type worker struct {
 	program  *clientProgram
 	url      string
 	settings string // file
-	classes  string // folder of what the connectors need beside Connect
 	from, to string // files
 	lines    int    // in from
 	adm      *kadm.Client
@@ -92,10 +89,7 @@ func newWorker(t *testing.T, install *kit.Apache, address string) *worker {
 	}
 	dir := t.TempDir()
 	w := &worker{T: t, install: install, url: fmt.Sprintf("http://127.0.0.1:%d", ports[0]), settings: filepath.Join(dir, "worker.properties"),
-		classes: filepath.Join(dir, "classes"), from: filepath.Join(dir, "from"), to: filepath.Join(dir, "to"), address: address}
-	if out, err := exec.Command("javac", "-d", w.classes, "java/AppInfoParser.java").CombinedOutput(); err != nil {
-		t.Fatalf("javac: %v\n%s", err, out)
-	}
+		from: filepath.Join(dir, "from"), to: filepath.Join(dir, "to"), address: address}
 	cl, err := kgo.NewClient(kgo.SeedBrokers(address))
 	if err != nil {
 		t.Fatal(err)
@@ -122,7 +116,6 @@ func newWorker(t *testing.T, install *kit.Apache, address string) *worker {
 func (w *worker) start() {
 	w.Helper()
 	cmd := w.install.Program("256m", "org.apache.kafka.connect.cli.ConnectDistributed", w.settings)
-	cmd.Args[slices.Index(cmd.Args, "-cp")+1] += ":" + w.classes
 	w.program = newProgram(w.T, cmd)
 	if err := w.program.start(func([]byte) error { return nil }); err != nil {
 		w.Fatal(err)

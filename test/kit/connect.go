@@ -207,7 +207,7 @@ func (w *Worker) Switch(s Server) error {
 // PeakMemory returns the greatest resident size of the process so far, in bytes. It needs Linux.
 func (w *Worker) PeakMemory() (int64, error) { return (&Service{proc: w.proc}).PeakMemory() }
 
-// appInfoParser is a class that the connectors of release 4.3.1 use and that 4.4.0 has moved.
+// appInfoParser is a class that the sink of Apache Iceberg uses and that Apache Kafka 4.4.0 has moved.
 const appInfoParser = `package org.apache.kafka.common.utils;
 public class AppInfoParser { public static String getVersion() { return "4.3.1"; } }
 `

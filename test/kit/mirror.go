@@ -9,40 +9,17 @@ import (
 	"syscall"
 )
 
-// MirrorVersion is the newest release of Apache Kafka's MirrorMaker in Maven Central.
-const MirrorVersion = "4.3.1"
-
 // InstallMirror fetches the jars of Apache Kafka's MirrorMaker with Maven, once per user. It returns
 // a directory for a worker's plugin.path; the jars are in its subdirectory "mirror".
 func InstallMirror() (string, error) {
-	return installed([]string{"connect-mirror", MirrorVersion}, func(dir string) error {
+	return installed([]string{"connect-mirror", ApacheVersion}, func(dir string) error {
 		var lines [][]string
 		for _, name := range []string{"connect-mirror", "connect-mirror-client"} {
-			lines = append(lines, []string{"mvn", "-q", "-B", "dependency:copy", "-Dartifact=org.apache.kafka:" + name + ":" + MirrorVersion,
+			lines = append(lines, []string{"mvn", "-q", "-B", "dependency:copy", "-Dartifact=org.apache.kafka:" + name + ":" + ApacheVersion,
 				"-DoutputDirectory=" + filepath.Join(dir, "plugins", "mirror")})
 		}
 		return commands(dir, lines...)
 	}, "plugins")
-}
-
-// installMirrorMaker returns a directory with all jars of MirrorVersion. The main class of that
-// release, unlike its connectors, does not run with those of ApacheVersion.
-func installMirrorMaker() (string, error) {
-	return installed([]string{"mirror-maker", MirrorVersion}, func(dir string) error {
-		pom := fmt.Sprintf(`<project xmlns="http://maven.apache.org/POM/4.0.0">
-  <modelVersion>4.0.0</modelVersion>
-  <groupId>barnabas.test</groupId><artifactId>mirror-maker</artifactId><version>1</version>
-  <dependencies>
-    <dependency><groupId>org.apache.kafka</groupId><artifactId>connect-mirror</artifactId><version>%s</version></dependency>
-    <dependency><groupId>org.apache.logging.log4j</groupId><artifactId>log4j-slf4j-impl</artifactId><version>2.25.5</version></dependency>
-  </dependencies>
-</project>
-`, MirrorVersion)
-		if err := os.WriteFile(filepath.Join(dir, "pom.xml"), []byte(pom), 0o644); err != nil {
-			return err
-		}
-		return commands(dir, []string{"mvn", "-q", "-B", "dependency:copy-dependencies", "-DoutputDirectory=libs"})
-	}, "libs")
 }
 
 // MirrorMaker is a dedicated MirrorMaker of either kind as a process.
@@ -82,12 +59,13 @@ func (m *MirrorMaker) Launch(s Server, args ...string) (err error) {
 	case *Barnabas:
 		line = []string{s.Binary, "connect-mirror-maker"}
 	case *Apache:
-		jars, err := installMirrorMaker()
+		plugins, err := InstallMirror()
 		if err != nil {
 			return err
 		}
+		classPath := s.ClassPath() + string(os.PathListSeparator) + filepath.Join(plugins, "mirror", "*")
 		// The last class path counts.
-		line = s.java("384m", "INFO", fastStart, "-cp", filepath.Join(jars, "*"), "org.apache.kafka.connect.mirror.MirrorMaker").Args
+		line = s.java("384m", "INFO", fastStart, "-cp", classPath, "org.apache.kafka.connect.mirror.MirrorMaker").Args
 	}
 	m.proc, err = startProcess(m.LogFile(), line[0], nil, append(append(line[1:], m.file+".properties"), args...)...)
 	return err
