@@ -14,13 +14,13 @@ import (
 
 // The versions of ClickHouse's engine.
 const (
-	ClickHouseCurrent  = "26.9"
+	ClickHouseCurrent  = "26.12"
 	ClickHouseLongTerm = "25.8"
 )
 
 // chdbPackages has the packages of each version. The older one does not load without pyarrow.
 var chdbPackages = map[string][]string{
-	ClickHouseCurrent:  {"chdb-core==26.9.0"},
+	ClickHouseCurrent:  {"chdb-core==26.12.0"},
 	ClickHouseLongTerm: {"chdb==3.7.2", "pyarrow==27.0.0"},
 }
 

@@ -8,12 +8,12 @@ import (
 // InstallPython makes a virtual environment with the newest clients, once
 // per user and list of versions, and returns its interpreter.
 func InstallPython() (string, error) {
-	return installPython("confluent-kafka==2.16.2", "kafka-python==3.0.13")
+	return installPython("confluent-kafka==2.17.0", "kafka-python==3.0.13")
 }
 
 // InstallPythonSerializers is InstallPython for confluent-kafka with its schema registry client.
 func InstallPythonSerializers() (string, error) {
-	return installPython("confluent-kafka[avro,json,protobuf,schemaregistry]==2.16.2")
+	return installPython("confluent-kafka[avro,json,protobuf,schemaregistry]==2.17.0")
 }
 
 // InstallSchemathesis is InstallPython for schemathesis. Hypothesis is pinned too, because its

@@ -13,7 +13,7 @@ func InstallAvsc() (string, error) { return installNode("avsc@5.7.9") }
 // InstallJavaAvro fetches Apache Avro's jar, once per user and version, and returns its path. It
 // needs Jackson and SLF4J, which Apache.ClassPath has.
 func InstallJavaAvro() (string, error) {
-	const version = "1.12.1"
+	const version = "1.12.2"
 	dir, err := cached("avro-java-"+version, func(dir string) error {
 		return commands(dir, []string{"mvn", "-q", "-B", "dependency:copy", "-Dartifact=org.apache.avro:avro:" + version, "-DoutputDirectory=."})
 	})

@@ -26,10 +26,10 @@ func searchHome(kind string) (home, java string, err error) {
 		}, "env")
 		return filepath.Join(env, "libexec", kind), filepath.Join(env, "lib", "jvm"), err
 	case "elasticsearch":
-		home, err = installed([]string{kind, "8.17.0"}, func(dir string) error {
+		home, err = installed([]string{kind, "8.19.21"}, func(dir string) error {
 			return commands(dir, []string{"mvn", "-q", "-B", "dependency:copy", "-DoutputDirectory=" + dir,
-				"-Dartifact=org.elasticsearch.distribution.integ-test-zip:elasticsearch:8.17.0:zip"}, []string{"unzip", "-q", "elasticsearch-8.17.0.zip"})
-		}, "elasticsearch-8.17.0")
+				"-Dartifact=org.elasticsearch.distribution.integ-test-zip:elasticsearch:8.19.21:zip"}, []string{"unzip", "-q", "elasticsearch-8.19.21.zip"})
+		}, "elasticsearch-8.19.21")
 		if err == nil {
 			java, err = exec.LookPath("java")
 		}

@@ -13,7 +13,7 @@ import (
 
 var recordAvro = flag.Bool("record-avro", false, "record the results of Apache Avro that package schemas is compared with")
 
-const avroVersion = "1.12.1"
+const avroVersion = "1.12.2"
 
 // TestAvroResults checks that the results which package schemas replays are those of Apache Avro's
 // Java library. After a change to the generator of the pairs, run it with -record-avro.
