@@ -10,6 +10,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/connect/convert/apicurio"
+	"barnabas/internal/security/certs"
 	"barnabas/internal/security/credentials/keystore"
 )
 
@@ -123,10 +124,7 @@ func defineApicurioTLS(k *connect.Keys, c *apicurio.Config) {
 		if err != nil {
 			return connect.Invalid(store+"location", "%v", err)
 		}
-		c.TLS = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: x509.NewCertPool()}
-		for _, certificate := range certificates {
-			c.TLS.RootCAs.AddCert(certificate)
-		}
+		c.TLS = &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: certs.Pool(certificates)}
 		return nil
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"barnabas/connect"
+	"barnabas/internal/security/certs"
 	"barnabas/internal/security/credentials/keystore"
 	"barnabas/internal/security/credentials/tlsconfig"
 )
@@ -78,10 +79,7 @@ func (t *tlsSettings) load() (*tls.Config, error) {
 		if err != nil {
 			return nil, fmt.Errorf("%struststore: %w", sslPrefix, err)
 		}
-		c.RootCAs = x509.NewCertPool()
-		for _, certificate := range trusted {
-			c.RootCAs.AddCert(certificate)
-		}
+		c.RootCAs = certs.Pool(trusted)
 	}
 	if t.keyFile+t.keyPEM != "" {
 		data, err := readStore(t.keyFile, t.keyPEM+"\n"+t.chainPEM)

@@ -12,6 +12,7 @@ import (
 	"github.com/eclipse/paho.mqtt.golang/packets"
 
 	"barnabas/connect"
+	"barnabas/internal/security/certs"
 	"barnabas/internal/security/credentials/keystore"
 )
 
@@ -26,10 +27,7 @@ func (c *connector) tlsConfig() (*tls.Config, error) {
 		if err != nil {
 			return nil, fmt.Errorf("mqtt.ssl.trust.store.path: %w", err)
 		}
-		config.RootCAs = x509.NewCertPool()
-		for _, certificate := range trusted {
-			config.RootCAs.AddCert(certificate)
-		}
+		config.RootCAs = certs.Pool(trusted)
 	}
 	if c.keyStore != "" {
 		data, err := keystore.ReadFile(c.keyStore)

@@ -2,13 +2,13 @@ package dbconn
 
 import (
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"barnabas/internal/security/certs"
 	"barnabas/internal/security/credentials/keystore"
 	"barnabas/internal/security/credentials/tlsconfig"
 )
@@ -91,10 +91,7 @@ func (t *TLS) config(host string) (*tls.Config, error) {
 		if err != nil {
 			return nil, fmt.Errorf("trusted certificates in %s: %w", t.RootFile, err)
 		}
-		config.RootCAs = x509.NewCertPool()
-		for _, root := range roots {
-			config.RootCAs.AddCert(root)
-		}
+		config.RootCAs = certs.Pool(roots)
 	}
 	if t.Mode == VerifyCA {
 		config.VerifyConnection = func(state tls.ConnectionState) error {

@@ -2,9 +2,9 @@ package mongoconn
 
 import (
 	"crypto/tls"
-	"crypto/x509"
 	"fmt"
 
+	"barnabas/internal/security/certs"
 	"barnabas/internal/security/credentials/keystore"
 	"barnabas/internal/security/credentials/tlsconfig"
 )
@@ -45,10 +45,7 @@ func (t TLS) load() (*tls.Config, error) {
 		if err != nil {
 			return nil, fmt.Errorf("trust store %s: %w", t.TrustStore, err)
 		}
-		config.RootCAs = x509.NewCertPool()
-		for _, root := range roots {
-			config.RootCAs.AddCert(root)
-		}
+		config.RootCAs = certs.Pool(roots)
 	}
 	if t.KeyStore != "" {
 		data, err := keystore.ReadFile(t.KeyStore)
