@@ -193,7 +193,7 @@ func (c *Config) defineSignals(k *connect.Keys) {
 	if text, set := k.Lookup("signal.enabled.channels"); set {
 		channels = strings.ToLower(text)
 	}
-	isUnused := func(name string) bool { return hasValue(k, name) && !strings.Contains(channels, "kafka") }
+	isUnused := func(name string) bool { return HasValue(k, name) && !strings.Contains(channels, "kafka") }
 	const disabled = "signal.enabled.channels does not include kafka"
 	if isUnused("signal.kafka.topic") {
 		k.NoEffect(disabled, "signal.kafka.topic")

@@ -42,14 +42,15 @@ func TableList(k *connect.Keys) string {
 	return text
 }
 
-func hasValue(k *connect.Keys, name string) bool {
+// HasValue reports whether a key is set to more than white space.
+func HasValue(k *connect.Keys, name string) bool {
 	text, _ := k.Lookup(name)
 	return strings.TrimSpace(text) != ""
 }
 
 // defaultSignalChannels returns the default of signal.enabled.channels, a key that Debezium 1 lacks.
 func defaultSignalChannels(k *connect.Keys) string {
-	if IsVersion1(k) && hasValue(k, "signal.kafka.topic") && hasValue(k, "signal.kafka.bootstrap.servers") {
+	if IsVersion1(k) && HasValue(k, "signal.kafka.topic") && HasValue(k, "signal.kafka.bootstrap.servers") {
 		return "source,kafka"
 	}
 	return "source"
@@ -87,7 +88,7 @@ func defineEventDefaults(k *connect.Keys) eventDefaults {
 // JDBC driver. A connector defines only those that have a value, so that no form offers them.
 func DriverKeys(k *connect.Keys, property string) (names []string) {
 	for _, name := range []string{"database." + property, "driver." + property} {
-		if text, _ := k.Lookup(name); strings.TrimSpace(text) != "" {
+		if HasValue(k, name) {
 			names = append(names, name)
 		}
 	}

@@ -87,7 +87,7 @@ func (c *connector) defineScope(k *connect.Keys) {
 	k.Group("Change stream")
 	var scope, target string
 	k.String(&scope, "capture.scope", "deployment", "What the change stream watches. A narrower scope needs fewer privileges.").OneOf("deployment", "database", "collection")
-	if text, _ := k.Lookup("capture.scope"); hasValue(k, "capture.target") && (strings.TrimSpace(text) == "" || strings.EqualFold(strings.TrimSpace(text), "deployment")) {
+	if text, _ := k.Lookup("capture.scope"); cdc.HasValue(k, "capture.target") && (strings.TrimSpace(text) == "" || strings.EqualFold(strings.TrimSpace(text), "deployment")) {
 		k.NoEffect("capture.scope is deployment", "capture.target")
 	} else {
 		k.String(&target, "capture.target", "", "The database, or the database.collection, of capture.scope.")
@@ -220,9 +220,4 @@ func isBuiltIn(database string) bool {
 func parseID(name string) (id cdc.TableID) {
 	id.Namespace, id.Name, _ = strings.Cut(name, ".")
 	return id
-}
-
-func hasValue(k *connect.Keys, name string) bool {
-	text, _ := k.Lookup(name)
-	return strings.TrimSpace(text) != ""
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/connectors/cdc"
 	"barnabas/internal/connect/drivers/mongoconn"
 )
 
@@ -26,7 +27,7 @@ func (c *connector) defineConnection(k *connect.Keys) {
 	to := &c.connection
 	var from seeds
 	k.String(&to.URI, uriKey, "", "The connection string of a replica set or of a sharded cluster's routers. Its options and its login take precedence over the other keys.").Type("PASSWORD").Importance("HIGH")
-	if hasValue(k, uriKey) && hasValue(k, hostsKey) {
+	if cdc.HasValue(k, uriKey) && cdc.HasValue(k, hostsKey) {
 		k.NoEffect(uriKey+" is set", hostsKey)
 	} else {
 		k.String(&from.hosts, hostsKey, "", "In place of the connection string: replicaSet/host:port,host:port. The name of the set is optional.")
