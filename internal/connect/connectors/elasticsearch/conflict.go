@@ -75,12 +75,8 @@ func (s *sink) noteReplay(r ignored) {
 
 // currentVersion returns the version in the reason of a conflict, or -1. The reason begins with the id.
 func currentVersion(reason string) int64 {
-	const label = "current version ["
-	start := strings.LastIndex(reason, label)
-	if start < 0 {
-		return -1
-	}
-	number, _, _ := strings.Cut(reason[start+len(label):], "]")
+	_, rest, _ := strings.CutLast(reason, "current version [")
+	number, _, _ := strings.Cut(rest, "]")
 	version, err := strconv.ParseInt(number, 10, 64)
 	if err != nil {
 		return -1
