@@ -43,7 +43,6 @@ func (e *Error) Error() string { return fmt.Sprintf("%s (error %d)", e.Message, 
 type Conn struct {
 	Version string // such as "9.6.0" or "10.11.19-MariaDB-log"
 	MariaDB bool
-	ID      uint32 // as in SHOW PROCESSLIST
 
 	socket   net.Conn // below TLS
 	stream   net.Conn

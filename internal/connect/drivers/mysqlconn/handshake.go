@@ -122,7 +122,7 @@ func (l *login) readGreeting(ctx context.Context) (capabilities uint32, err erro
 	version := string(r.terminated())
 	l.MariaDB = strings.Contains(version, "MariaDB")
 	l.Version = strings.TrimPrefix(version, "5.5.5-")
-	l.ID = uint32(r.uint(4))
+	r.take(4) // the connection's id
 	first := r.take(8)
 	r.take(1)
 	capabilities = uint32(r.uint(2))

@@ -49,12 +49,12 @@ const (
 
 // Column describes a column of a result.
 type Column struct {
-	Name, Table string
-	Type        Type
-	Flags       uint16
-	Charset     uint16
-	Length      uint32 // the greatest width as text, in bytes
-	Decimals    uint8
+	Name     string
+	Type     Type
+	Flags    uint16
+	Charset  uint16
+	Length   uint32 // the greatest width as text, in bytes
+	Decimals uint8
 }
 
 // Result is the outcome of a statement that returns no rows.
@@ -146,7 +146,7 @@ func (c *Conn) readColumns(ctx context.Context, count uint64) ([]Column, error) 
 		column := &columns[i]
 		in.bytes() // catalog
 		in.bytes() // database
-		column.Table = string(in.bytes())
+		in.bytes() // table
 		in.bytes() // table before aliasing
 		column.Name = string(in.bytes())
 		in.bytes() // name before aliasing
