@@ -52,7 +52,7 @@ func TestImportsAreFoundHoweverTheFilesWereChosen(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
-		text, _, err := set.Schema.DecodeMessage(nil, "shop.Order", []byte{0x0a, 2, 8, 7, 0x12, 0})
+		text, _, err := set.Schema.DecodeTyped(nil, "shop.Order", []byte{0x0a, 2, 8, 7, 0x12, 0}, nil)
 		const want = `[common.Money shop.Order shop.Order.Line] {"total":{"cents":7},"at":"1970-01-01T00:00:00Z","tags":{}} <nil>`
 		if got := fmt.Sprintf("%v %s %v", set.Messages, text, err); got != want {
 			t.Errorf("%s: got %s", name, got)
@@ -102,7 +102,7 @@ func FuzzCompiledMessagesCanBeUsed(f *testing.F) {
 			return
 		}
 		for _, message := range set.Messages {
-			if _, _, err := set.Schema.DecodeMessage(nil, message, nil); err != nil && strings.Contains(err.Error(), "has no message") {
+			if _, _, err := set.Schema.DecodeTyped(nil, message, nil, nil); err != nil && strings.Contains(err.Error(), "has no message") {
 				t.Error(err)
 			}
 		}

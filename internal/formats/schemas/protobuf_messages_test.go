@@ -50,7 +50,7 @@ func TestProtobufReportsUnknownFields(t *testing.T) {
 		"\x08\x01":                 true, // another wire type
 		"\x1a\x04\x12\x02\x10\x01": true, // inside the value of a map
 	} {
-		if _, unknown, err := s.DecodeMessage(nil, "bank.Withdrawn", []byte(data)); err != nil || unknown != want {
+		if _, unknown, err := s.DecodeTyped(nil, "bank.Withdrawn", []byte(data), nil); err != nil || unknown != want {
 			t.Errorf("%x gives %t, %v", data, unknown, err)
 		}
 	}

@@ -89,7 +89,7 @@ func (s *Schema) AppendFromJSONAs(dst []byte, name string, json []byte) ([]byte,
 }
 
 // EncodeMessage appends json as a message of the file or its imports, without
-// indexes. It accepts what DecodeMessage returns. On error it returns dst unchanged.
+// indexes. It accepts what DecodeTyped returns. On error it returns dst unchanged.
 func (s *Schema) EncodeMessage(dst []byte, name string, json []byte) ([]byte, error) {
 	m, err := s.named(name)
 	if err != nil {
@@ -98,15 +98,11 @@ func (s *Schema) EncodeMessage(dst []byte, name string, json []byte) ([]byte, er
 	return s.encode(dst, nil, m, json, keepUnknownAny)
 }
 
-// DecodeMessage appends the JSON of a message of the file or its imports; data
+// DecodeTyped appends the JSON of a message of the file or its imports; data
 // has no indexes. unknown reports whether the JSON omits fields, at any depth,
 // whose number or wire type the schema does not have. An Any of a type that the
 // schema lacks is {"@type":URL,"@bytes":BASE64}. On error it returns dst unchanged.
-func (s *Schema) DecodeMessage(dst []byte, name string, data []byte) (out []byte, unknown bool, err error) {
-	return s.DecodeTyped(dst, name, data, nil)
-}
-
-// DecodeTyped is DecodeMessage that also appends to typed, unless that is nil, the position in out of
+// It also appends to typed, unless that is nil, the position in out of
 // each string that stands for a 64-bit integer, a timestamp or a duration.
 func (s *Schema) DecodeTyped(dst []byte, name string, data []byte, typed *[]int) (out []byte, unknown bool, err error) {
 	m, err := s.named(name)
