@@ -1,5 +1,5 @@
 // Package kubeapi sends JSON requests to the API server of Kubernetes, for the commands that the Helm
-// chart runs. It knows no kind of object.
+// chart runs. Of the objects, it knows only the Location that a pod reports.
 package kubeapi
 
 import (

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -20,6 +19,7 @@ import (
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/httpd"
 	"barnabas/internal/security/credentials/keystore"
+	"barnabas/internal/services/kubeapi"
 )
 
 // certificateAnnotation identifies the certificate that a starting pod should have.
@@ -56,27 +56,8 @@ type pod struct {
 	}
 	Status struct {
 		Phase                 string
-		InitContainerStatuses []struct {
-			Name  string
-			State struct{ Terminated struct{ Message string } }
-		}
+		InitContainerStatuses kubeapi.InitContainers
 	}
-}
-
-// location is what a pod's locator reports as its termination message.
-type location struct {
-	Host, BootstrapHost string
-	Port                int
-}
-
-func (p pod) location() location {
-	for _, status := range p.Status.InitContainerStatuses {
-		var reported location
-		if status.Name == "locator" && json.Unmarshal([]byte(status.State.Terminated.Message), &reported) == nil {
-			return reported
-		}
-	}
-	return location{}
 }
 
 func (k *keeper) podsPath() string { return "/api/v1/namespaces/" + k.namespace + "/pods" }
@@ -97,7 +78,7 @@ func (k *keeper) readOutside(ctx context.Context) (outside, error) {
 			o.starting = append(o.starting, p)
 			o.pending = fmt.Errorf("waiting for the pod %s to start", p.Metadata.Name)
 		}
-		l := p.location()
+		l := p.Status.InitContainerStatuses.Location()
 		if l.Host == "" {
 			continue
 		}
@@ -126,7 +107,7 @@ func (k *keeper) wakeStartingPods(ctx context.Context, pods []pod, keyStore []by
 	version := fmt.Sprintf("%.8x", sha256.Sum256(chain[0].Raw))
 	patch := map[string]any{"metadata": map[string]any{"annotations": map[string]string{certificateAnnotation: version}}}
 	for _, p := range pods {
-		if p.location().Host != "" && p.Metadata.Annotations[certificateAnnotation] != version {
+		if p.Status.InitContainerStatuses.Location().Host != "" && p.Metadata.Annotations[certificateAnnotation] != version {
 			err = errors.Join(err, k.api.Send(ctx, http.MethodPatch, k.podsPath()+"/"+url.PathEscape(p.Metadata.Name), patch, nil))
 		}
 	}

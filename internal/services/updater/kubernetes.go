@@ -36,7 +36,7 @@ type pod struct {
 	Status   struct {
 		PodIP                 string
 		Conditions            []condition
-		InitContainerStatuses []containerStatus
+		InitContainerStatuses kubeapi.InitContainers
 	}
 }
 

@@ -2,7 +2,6 @@ package updater
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 
 	"barnabas/internal/base/sorting"
@@ -10,23 +9,6 @@ import (
 
 const movedWarning = "the broker has moved to another rack, so replicas of a partition may share one. " +
 	"Move its pod back, or run \"barnabas cluster rebalance\"; \"barnabas doctor\" lists the partitions"
-
-type containerStatus struct {
-	Name  string
-	State struct{ Terminated struct{ Message string } }
-}
-
-// location returns what the pod's locator has reported, or the zero value.
-func (p pod) location() location {
-	for _, status := range p.Status.InitContainerStatuses {
-		var reported location
-		// The message of a locator that has failed is its log.
-		if status.Name == locatorContainer && json.Unmarshal([]byte(status.State.Terminated.Message), &reported) == nil {
-			return reported
-		}
-	}
-	return location{}
-}
 
 // checkLocations marks a member as outdated if a Service no longer has the address that its broker
 // advertises. It returns why an address could not be compared, or "". A Service without an address

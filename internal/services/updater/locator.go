@@ -9,9 +9,7 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
-	"net"
 	"os"
-	"strconv"
 	"time"
 
 	"barnabas/internal/base/retry"
@@ -21,29 +19,15 @@ import (
 )
 
 const (
-	// locatorContainer is the name of the init container that runs Locate.
-	locatorContainer = "locator"
 	// lookupTimeout bounds one attempt of a pod that can start without a response.
 	lookupTimeout = 5 * time.Second
 	maxPort       = 65535
 )
 
-// location is where a pod runs, and how clients outside Kubernetes reach it.
-type location struct {
-	Rack string `json:"rack,omitempty"`
-	// MovedFrom is the rack of the previous start, if that was another.
-	MovedFrom     string `json:"movedFrom,omitempty"`
-	Host          string `json:"host,omitempty"`
-	Port          int    `json:"port,omitempty"`
-	BootstrapHost string `json:"bootstrapHost,omitempty"`
-	// Services has, by name, the load balancer's host or the node port that each Service gave.
-	Services map[string]string `json:"services,omitempty"`
-}
-
 // storedLocation is the content of the file on a broker's volume.
 type storedLocation struct {
-	Query    locationQuery `json:"query"`
-	Location location      `json:"location"`
+	Query    locationQuery    `json:"query"`
+	Location kubeapi.Location `json:"location"`
 }
 
 type locator struct {
@@ -94,7 +78,7 @@ func (l *locator) run(ctx context.Context) error {
 		found.MovedFrom = old
 		l.log.Warn(movedWarning, "from", old, "to", found.Rack)
 	}
-	if err := os.WriteFile(l.variablesFile, []byte(found.variables()), 0o644); err != nil {
+	if err := os.WriteFile(l.variablesFile, []byte(variablesOf(found)), 0o644); err != nil {
 		return err
 	}
 	report, err := json.Marshal(found)
@@ -110,13 +94,13 @@ func (l *locator) run(ctx context.Context) error {
 	}
 	l.log.Info("located the pod", "machine", l.query.Machine, "rack", found.Rack)
 	if found.Host != "" {
-		_, err = fmt.Fprintln(l.out, "outside address:", found.address())
+		_, err = fmt.Fprintln(l.out, "outside address:", found.Address())
 	}
 	return err
 }
 
 // await repeats the lookup until it succeeds or the pod can start without it.
-func (l *locator) await(ctx context.Context, previous storedLocation) (location, error) {
+func (l *locator) await(ctx context.Context, previous storedLocation) (kubeapi.Location, error) {
 	isService := l.stateFile == ""
 	isStored := previous.Query == l.query
 	timeout := kubeapi.RequestTimeout
@@ -131,12 +115,12 @@ func (l *locator) await(ctx context.Context, previous storedLocation) (location,
 		case err == nil:
 			return found, nil
 		case ctx.Err() != nil:
-			return location{}, fmt.Errorf("stopped while waiting: %w", err)
+			return kubeapi.Location{}, fmt.Errorf("stopped while waiting: %w", err)
 		case isService:
 			l.log.Warn("the service starts without client.rack, and fetches from leaders", "error", err)
-			return location{}, nil
+			return kubeapi.Location{}, nil
 		case errors.Is(err, errUnsuitableMachine):
-			return location{}, err
+			return kubeapi.Location{}, err
 		case isStored:
 			l.log.Warn("the broker starts with the location of its last start on this machine", "error", err)
 			return previous.Location, nil
@@ -164,7 +148,7 @@ func (l *locator) readState() (stored storedLocation) {
 	return stored
 }
 
-func (l *locator) writeState(found location) error {
+func (l *locator) writeState(found kubeapi.Location) error {
 	if l.stateFile == "" {
 		return nil
 	}
@@ -175,16 +159,8 @@ func (l *locator) writeState(found location) error {
 	return vfs.WriteFileAtomic(vfs.NewOS(nil), l.stateFile, content)
 }
 
-// address returns the outside address, or "".
-func (l location) address() string {
-	if l.Host == "" {
-		return ""
-	}
-	return net.JoinHostPort(l.Host, strconv.Itoa(l.Port))
-}
-
-// variables returns the lines that package podvars reads.
-func (l location) variables() string {
+// variablesOf returns the lines that package podvars reads.
+func variablesOf(l kubeapi.Location) string {
 	return fmt.Sprintf("POD_RACK=%s\nPOD_EXTERNAL_HOST=%s\nPOD_EXTERNAL_ADDRESS=%s\nPOD_BOOTSTRAP_HOST=%s\n",
-		l.Rack, l.Host, l.address(), cmp.Or(l.BootstrapHost, l.Host))
+		l.Rack, l.Host, l.Address(), cmp.Or(l.BootstrapHost, l.Host))
 }

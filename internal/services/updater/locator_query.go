@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"barnabas/internal/httpd"
+	"barnabas/internal/services/kubeapi"
 )
 
 // The types of Service by which clients outside reach a broker.
@@ -89,8 +90,8 @@ func (q locationQuery) needsAPIServer() bool {
 }
 
 // lookUp completes the location with at most one request for each object.
-func (q locationQuery) lookUp(ctx context.Context, api *apiClient) (location, error) {
-	found := location{Host: q.Host, Port: q.Port, BootstrapHost: q.BootstrapHost, Services: map[string]string{}}
+func (q locationQuery) lookUp(ctx context.Context, api *apiClient) (kubeapi.Location, error) {
+	found := kubeapi.Location{Host: q.Host, Port: q.Port, BootstrapHost: q.BootstrapHost, Services: map[string]string{}}
 	if q.TopologyKey != "" || q.needsMachineAddress() {
 		if err := q.readMachine(ctx, api, &found); err != nil {
 			return found, err
@@ -112,7 +113,7 @@ func (q locationQuery) lookUp(ctx context.Context, api *apiClient) (location, er
 	return found, nil
 }
 
-func (q locationQuery) readMachine(ctx context.Context, api *apiClient, found *location) error {
+func (q locationQuery) readMachine(ctx context.Context, api *apiClient, found *kubeapi.Location) error {
 	var m machine
 	if err := api.Send(ctx, http.MethodGet, "/api/v1/nodes/"+url.PathEscape(q.Machine), nil, &m); err != nil {
 		return err
@@ -133,7 +134,7 @@ func (q locationQuery) readMachine(ctx context.Context, api *apiClient, found *l
 	return nil
 }
 
-func (q locationQuery) readService(ctx context.Context, api *apiClient, found *location) error {
+func (q locationQuery) readService(ctx context.Context, api *apiClient, found *kubeapi.Location) error {
 	assigned, err := api.getAssigned(ctx, q.Service, q.Type)
 	if err != nil {
 		return err

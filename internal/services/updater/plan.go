@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"barnabas/internal/services/kubeapi"
 )
 
 // outOfSyncTimeout is how long the updater waits while several outdated nodes are out of sync. It then
@@ -18,7 +20,7 @@ type member struct {
 	ready    bool
 	outdated bool
 	adminURL string
-	location location
+	location kubeapi.Location
 	lag      string // why the node of a ready pod is out of sync, or ""
 }
 
@@ -42,7 +44,7 @@ func listMembers(sets []statefulSet, pods []pod) (members []member) {
 				m.pod = pods[at].Metadata
 				m.absent = false
 				m.adminURL = pods[at].adminURL()
-				m.location = pods[at].location()
+				m.location = pods[at].Status.InitContainerStatuses.Location()
 				m.ready = slices.Contains(pods[at].Status.Conditions, condition{Type: "Ready", Status: "True"})
 				m.outdated = m.pod.Labels["controller-revision-hash"] != set.Status.UpdateRevision
 			}
