@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"barnabas/internal/base/sorting"
+	"barnabas/internal/cli/tool"
 	"barnabas/internal/security/credentials/jaas"
 	"barnabas/internal/security/credentials/kerberos/krb5conf"
 	"barnabas/internal/security/credentials/keystore"
@@ -111,13 +111,7 @@ func (r *reader) readClientLogin(path string) string {
 	case len(modules) > 1:
 		r.failf("%s: the section KafkaClient must have exactly one module", path)
 	case len(modules) == 1:
-		escape := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`, "\r", `\r`).Replace
-		var login strings.Builder
-		login.WriteString(modules[0].Class + " required")
-		for _, name := range sorting.Keys(modules[0].Options) {
-			login.WriteString(` "` + escape(name) + `"="` + escape(modules[0].Options[name]) + `"`)
-		}
-		return login.String() + ";"
+		return tool.JAASConfig(modules[0])
 	}
 	return ""
 }

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"unicode"
 
+	"barnabas/internal/base/settings"
 	"barnabas/internal/connect/secrets"
 )
 
@@ -35,7 +36,7 @@ type Profile struct {
 }
 
 // Servers returns the bootstrap addresses, separated by commas.
-func (p *Profile) Servers() string { return strings.Join(splitList(p.Properties[ServersKey]), ",") }
+func (p *Profile) Servers() string { return strings.Join(settings.List(p.Properties[ServersKey]), ",") }
 
 // ClientProperties returns a new map with the properties of a Kafka client.
 func (p *Profile) ClientProperties() map[string]string {
@@ -68,7 +69,7 @@ func (p *Profile) Shown() map[string]string {
 // publicURLs returns the URLs of a list without their credentials, queries and final slashes.
 // What is not an HTTP URL is Hidden.
 func publicURLs(list string) []string {
-	urls := splitList(list)
+	urls := settings.List(list)
 	for i, text := range urls {
 		u, err := url.Parse(text)
 		// In https://user:12/34@host a part of the password is taken for the port.
@@ -78,15 +79,6 @@ func publicURLs(list string) []string {
 		urls[i] = u.Scheme + "://" + u.Host + strings.TrimRight(u.EscapedPath(), "/")
 	}
 	return urls
-}
-
-func splitList(list string) (items []string) {
-	for item := range strings.SplitSeq(list, ",") {
-		if item := strings.TrimSpace(item); item != "" {
-			items = append(items, item)
-		}
-	}
-	return items
 }
 
 var (
@@ -111,7 +103,7 @@ func CheckKey(key string) error {
 
 // WithDefaultPorts gives Kafka's usual port to the hosts of a list that have none.
 func WithDefaultPorts(list string) string {
-	addresses := splitList(list)
+	addresses := settings.List(list)
 	for i, address := range addresses {
 		if !strings.Contains(address, ":") {
 			addresses[i] += ":9092"
@@ -144,7 +136,7 @@ func checkProperty(key, value string) error {
 }
 
 func checkServers(list string) error {
-	addresses := splitList(list)
+	addresses := settings.List(list)
 	valid := len(addresses) > 0
 	for _, address := range addresses {
 		if _, rest, ok := strings.Cut(address, "://"); ok {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"barnabas/internal/base/settings"
 	"barnabas/internal/base/sorting"
 )
 
@@ -30,7 +31,7 @@ type Cluster struct {
 
 // IsLocal reports whether one of the addresses is that of barnabas dev.
 func (p *Profile) IsLocal() bool {
-	addresses := splitList(p.Servers())
+	addresses := settings.List(p.Servers())
 	return slices.Contains(addresses, DefaultServers) || slices.Contains(addresses, "127.0.0.1:9092")
 }
 
@@ -79,7 +80,7 @@ func Resolve(flag string, overrides map[string]string) (*Cluster, error) {
 			return nil, fmt.Errorf("%w (chosen by %s)", err, source)
 		case err != nil:
 			return nil, err
-		case !hasServers || isSubset(splitList(servers), splitList(p.Servers())):
+		case !hasServers || isSubset(settings.List(servers), settings.List(p.Servers())):
 			c.Profile = *p
 		case flag != "":
 			return nil, fmt.Errorf("the profile %s is for %s, and its credentials go to no other address; give either --profile or the address", name, p.Servers())

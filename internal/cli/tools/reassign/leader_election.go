@@ -190,9 +190,9 @@ func (e election) responseOrder(elected map[client.TopicPartition]bool, failed m
 			order = append(order, kafka.TopicPartition(tp))
 		}
 		for name := range failed {
-			dash := strings.LastIndexByte(name, '-')
-			n, _ := strconv.ParseInt(name[dash+1:], 10, 32) // the client formatted it
-			order = append(order, kafka.TopicPartition{Topic: name[:dash], Partition: int32(n)})
+			topic, number, _ := strings.CutLast(name, "-")
+			n, _ := strconv.ParseInt(number, 10, 32) // the client formatted it
+			order = append(order, kafka.TopicPartition{Topic: topic, Partition: int32(n)})
 		}
 		sorting.SortFunc(order, kafka.TopicPartition.Compare)
 	}
