@@ -45,15 +45,14 @@ type Arg struct {
 
 // Option is an option of a command.
 type Option struct {
-	Name     string // without the dashes
-	Letter   string // the short form, or ""
-	Value    string // what the help calls the value; "" for a switch
-	Default  string
-	Help     string
-	Many     bool // may be repeated
-	Required bool
-	Kind     Kind
-	Choices  []string // the valid values, in any case; nil for all
+	Name    string // without the dashes
+	Letter  string // the short form, or ""
+	Value   string // what the help calls the value; "" for a switch
+	Default string
+	Help    string
+	Many    bool // may be repeated
+	Kind    Kind
+	Choices []string // the valid values, in any case; nil for all
 }
 
 // Uses is a set of groups of common options.

@@ -70,9 +70,6 @@ func optionRow(o Option) [2]string {
 	if o.Many {
 		help += " May be repeated."
 	}
-	if o.Required {
-		help += " Required."
-	}
 	return [2]string{strings.TrimRight(head+"--"+o.Name+" "+o.Value, " "), help}
 }
 

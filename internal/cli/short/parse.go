@@ -69,10 +69,7 @@ func findOption(options []Option, word string) (o Option, value string, joined b
 func (c *Call) check(command Command) error {
 	for _, o := range c.options {
 		values := c.given[o.Name]
-		switch {
-		case len(values) == 0 && o.Required:
-			return Usagef("--%s is required", o.Name)
-		case len(values) > 1 && !o.Many && o.Value != "":
+		if len(values) > 1 && !o.Many && o.Value != "" {
 			return Usagef("--%s is given more than once", o.Name)
 		}
 		for i := 0; i < len(values) && o.Choices != nil; i++ {

@@ -29,7 +29,6 @@ type ShareMember struct {
 	ClientID   string
 	Host       string
 	Epoch      int32
-	Topics     []string                // its subscription
 	Assignment []client.TopicPartition // sorted; other members may have the same partitions
 }
 
@@ -64,7 +63,7 @@ func DescribeShareGroup(ctx context.Context, conn *adminconn.Conn, group string)
 func shareMembers(described []kmsg.ShareGroupDescribeResponseGroupMember) []ShareMember {
 	var members []ShareMember
 	for _, m := range described {
-		member := ShareMember{ID: m.MemberID, ClientID: m.ClientID, Host: m.ClientHost, Epoch: m.MemberEpoch, Topics: m.SubscribedTopicNames}
+		member := ShareMember{ID: m.MemberID, ClientID: m.ClientID, Host: m.ClientHost, Epoch: m.MemberEpoch}
 		for _, t := range m.Assignment.TopicPartitions {
 			for _, p := range t.Partitions {
 				member.Assignment = append(member.Assignment, client.TopicPartition{Topic: t.Topic, Partition: p})

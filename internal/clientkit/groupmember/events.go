@@ -9,8 +9,7 @@ type Event interface{ event() }
 // generation stays valid until Join is called, so the owner can commit first. It must call
 // Join within the rebalance timeout.
 type Rebalance struct {
-	Reason string
-	reply  chan<- []Protocol
+	reply chan<- []Protocol
 }
 
 // Join starts joining with the protocols in order of preference, and returns at once. The
@@ -70,7 +69,6 @@ type Group struct {
 
 // Peer is a member as the leader sees it.
 type Peer struct {
-	MemberID   string
-	InstanceID string // empty for a dynamic member
-	Metadata   []byte // for the selected protocol
+	MemberID string
+	Metadata []byte // for the selected protocol
 }

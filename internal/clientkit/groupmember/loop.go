@@ -116,7 +116,7 @@ func (l *loop) announceRebalance(reason string) {
 	l.log.Debug("rebalance pending", "reason", reason)
 	l.replies = make(chan []Protocol, 1)
 	l.reason = reason
-	l.emit(Rebalance{Reason: reason, reply: l.replies})
+	l.emit(Rebalance{reply: l.replies})
 }
 
 func (l *loop) beginRound(ctx context.Context) {

@@ -60,7 +60,7 @@ func (m *Member) sync(ctx context.Context, joined *kmsg.JoinGroupResponse) (Assi
 func groupOf(joined *kmsg.JoinGroupResponse) Group {
 	group := Group{GenerationID: joined.Generation, Protocol: ptr.Value(joined.Protocol), LeaderID: joined.LeaderID}
 	for _, p := range joined.Members {
-		group.Members = append(group.Members, Peer{MemberID: p.MemberID, InstanceID: ptr.Value(p.InstanceID), Metadata: p.ProtocolMetadata})
+		group.Members = append(group.Members, Peer{MemberID: p.MemberID, Metadata: p.ProtocolMetadata})
 	}
 	sorting.SortFunc(group.Members, func(a, b Peer) int { return cmp.Compare(a.MemberID, b.MemberID) })
 	return group

@@ -17,7 +17,6 @@ const (
 	backup   = "backup"
 	standby  = "standby"
 	console  = "console"
-	updater  = "updater"
 	// metrics is Prometheus, which has a login and no pod of the chart.
 	metrics = "metrics"
 )
