@@ -70,7 +70,7 @@ func (o *objects) extend(ctx context.Context, v *view, numbers []int64) (continu
 func (r *Reader) ReadRecent(ctx context.Context, p state.Point, from, until map[state.PartitionID]kafka.Offset, onLoss func(Loss) error) iter.Seq2[[]Records, error] {
 	return func(yield func([]Records, error) bool) {
 		read := reading{reader: r, objects: r.objects, point: p, next: maps.Clone(from), until: until, leftOut: leftOutOf(p), yield: yield, onLoss: onLoss}
-		err := r.withView(ctx, func(v *view) error {
+		read.run(ctx, func(ctx context.Context, v *view) error {
 			recent, err := r.objects.recentSpans(ctx, v, p, read.next)
 			if err != nil {
 				return err
@@ -78,9 +78,6 @@ func (r *Reader) ReadRecent(ctx context.Context, p state.Point, from, until map[
 			read.firstSpan = recent
 			return read.readAll(ctx, v)
 		})
-		if err != nil && !errors.Is(err, errStopped) {
-			yield(nil, err)
-		}
 	}
 }
 

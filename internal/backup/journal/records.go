@@ -39,10 +39,7 @@ func failOnLoss(l Loss) error { return fmt.Errorf("%w; it held the %s", l.Cause,
 func (r *Reader) ReadAround(ctx context.Context, p state.Point, from map[state.PartitionID]kafka.Offset, onLoss func(Loss) error) iter.Seq2[[]Records, error] {
 	return func(yield func([]Records, error) bool) {
 		read := reading{reader: r, objects: r.objects, point: p, next: maps.Clone(from), leftOut: leftOutOf(p), yield: yield, onLoss: onLoss}
-		err := r.withView(ctx, func(v *view) error { return read.readAll(ctx, v) })
-		if err != nil && !errors.Is(err, errStopped) {
-			yield(nil, err)
-		}
+		read.run(ctx, read.readAll)
 	}
 }
 
@@ -97,6 +94,14 @@ type pass struct {
 	spanAborts aborts
 	// damage is what has been found in the span.
 	damage spanDamage
+}
+
+// run calls read with a view of the journal, and yields its error unless the caller has stopped.
+func (r *reading) run(ctx context.Context, read func(context.Context, *view) error) {
+	err := r.reader.withView(ctx, func(v *view) error { return read(ctx, v) })
+	if err != nil && !errors.Is(err, errStopped) {
+		r.yield(nil, err)
+	}
 }
 
 func (r *reading) readAll(ctx context.Context, v *view) error {

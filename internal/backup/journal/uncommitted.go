@@ -2,7 +2,6 @@ package journal
 
 import (
 	"context"
-	"errors"
 	"iter"
 	"maps"
 
@@ -15,9 +14,6 @@ import (
 func (r *Reader) ReadUncommitted(ctx context.Context, p state.Point, from map[state.PartitionID]kafka.Offset) iter.Seq2[[]Records, error] {
 	return func(yield func([]Records, error) bool) {
 		read := reading{reader: r, objects: r.objects, point: p, next: maps.Clone(from), uncommitted: true, yield: yield, onLoss: failOnLoss}
-		err := r.withView(ctx, func(v *view) error { return read.readAll(ctx, v) })
-		if err != nil && !errors.Is(err, errStopped) {
-			yield(nil, err)
-		}
+		read.run(ctx, read.readAll)
 	}
 }
