@@ -26,8 +26,7 @@ type Query struct {
 
 // Offset is the response to a Query.
 type Offset struct {
-	Offset    kafka.Offset
-	Timestamp kafka.TimestampMs
+	Offset kafka.Offset
 	// LeaderEpoch is that of the leader that has responded.
 	LeaderEpoch kafka.LeaderEpoch
 	Err         error
@@ -50,7 +49,7 @@ func (s *Source) Offsets(ctx context.Context, queries []Query, timeout time.Dura
 			for _, p := range topic.Partitions {
 				if t := index[kafka.TopicPartition{Topic: topic.Topic, Partition: p.Partition}]; t != nil {
 					t.finish(p.ErrorCode)
-					offsets[t.index] = Offset{Offset: kafka.Offset(p.Offset), Timestamp: p.Timestamp, LeaderEpoch: t.epoch}
+					offsets[t.index] = Offset{Offset: kafka.Offset(p.Offset), LeaderEpoch: t.epoch}
 				}
 			}
 		}

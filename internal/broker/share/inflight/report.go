@@ -78,7 +78,6 @@ type Range struct {
 	Count       int16     // deliveries so far
 	Member      string    // the owner, while Acquired
 	Until       time.Time // the end of the lock, while Acquired
-	Unwritten   bool      // the last change is not committed
 }
 
 // maxRedelivered limits Explanation.Redelivered.
@@ -90,8 +89,6 @@ type Explanation struct {
 	Config     Config
 	// Full means that no offset from End on is acquired until Start moves.
 	Full bool
-	// Unwritten means that a change waits for the share coordinator.
-	Unwritten bool
 	// Oldest begins at Start. It is nil if nothing is in flight.
 	Oldest *Range
 	// Redelivered holds up to five ranges that came back, the highest delivery count first.
@@ -101,15 +98,14 @@ type Explanation struct {
 // Explain returns the current explanation.
 func (p *Partition) Explain() Explanation {
 	e := Explanation{
-		Start:     p.start,
-		End:       p.end,
-		Config:    p.config,
-		Full:      p.freeLocks() <= 0,
-		Unwritten: p.writes.latest() != 0,
+		Start:  p.start,
+		End:    p.end,
+		Config: p.config,
+		Full:   p.freeLocks() <= 0,
 	}
 	for i := range p.spans {
 		s := &p.spans[i]
-		r := Range{First: s.first, Last: s.last, State: s.state, Count: s.count, Member: s.owner, Until: s.deadline, Unwritten: s.ticket != 0}
+		r := Range{First: s.first, Last: s.last, State: s.state, Count: s.count, Member: s.owner, Until: s.deadline}
 		if i == 0 {
 			oldest := r
 			e.Oldest = &oldest

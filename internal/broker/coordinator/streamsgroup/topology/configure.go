@@ -28,7 +28,6 @@ type Status struct {
 
 // Configured is a topology with the partition counts that follow from the cluster's topics.
 type Configured struct {
-	Epoch int32
 	// Subtopologies is sorted by ID. It is nil if source topics are missing or topics are
 	// partitioned incorrectly.
 	Subtopologies []Subtopology
@@ -43,7 +42,6 @@ type Subtopology struct {
 	ID                      string
 	Tasks                   int32
 	SourceTopics            []string
-	RepartitionSinkTopics   []string
 	RepartitionSourceTopics []InternalTopic
 	ChangelogTopics         []InternalTopic
 }
@@ -88,21 +86,21 @@ func Configure(t *grouprec.StreamsGroupTopologyValue, partitions func(topic stri
 	}
 	p := &plan{subtopologies: inHashOrder(t), existing: partitions, decided: map[string]int32{}}
 	if status := p.checkSources(); status != nil {
-		return &Configured{Epoch: t.Epoch, Status: status}, nil
+		return &Configured{Status: status}, nil
 	}
 	if refusal := p.decideRepartitionTopics(); refusal != nil {
 		return nil, refusal
 	}
 	if status := p.copartition(); status != nil {
-		return &Configured{Epoch: t.Epoch, Status: status}, nil
+		return &Configured{Status: status}, nil
 	}
 	if refusal := p.decideChangelogTopics(); refusal != nil {
 		return nil, refusal
 	}
 	if status := p.checkExisting(); status != nil {
-		return &Configured{Epoch: t.Epoch, Status: status}, nil
+		return &Configured{Status: status}, nil
 	}
-	c := &Configured{Epoch: t.Epoch, Subtopologies: make([]Subtopology, 0, len(t.Subtopologies))}
+	c := &Configured{Subtopologies: make([]Subtopology, 0, len(t.Subtopologies))}
 	var tasks int64
 	for _, s := range sortedByID(t) {
 		sub := p.configured(s)
@@ -184,7 +182,6 @@ func (p *plan) configured(s *grouprec.Subtopology) Subtopology {
 		ID:                      s.SubtopologyID,
 		Tasks:                   p.largest(inputs(s)),
 		SourceTopics:            sortedSet(s.SourceTopics),
-		RepartitionSinkTopics:   sortedSet(s.RepartitionSinkTopics),
 		RepartitionSourceTopics: p.internalTopics(s.RepartitionSourceTopics),
 		ChangelogTopics:         p.internalTopics(s.StateChangelogTopics),
 	}
