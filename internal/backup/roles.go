@@ -124,7 +124,7 @@ func isProperties(value []byte) bool {
 
 // isTaskID recognizes a connector's name with a number, such as orders-0.
 func isTaskID(id string) bool {
-	dash := strings.LastIndexByte(id, '-')
-	_, err := strconv.ParseUint(id[dash+1:], 10, 31)
-	return dash > 0 && err == nil
+	name, number, _ := strings.CutLast(id, "-")
+	_, err := strconv.ParseUint(number, 10, 31)
+	return name != "" && err == nil
 }

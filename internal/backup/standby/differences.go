@@ -1,6 +1,7 @@
 package standby
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -29,10 +30,7 @@ func (s *sourceState) differences(of part, point state.Point, denials map[state.
 	all.add("the members of these groups to stop and leave: %s (--remove-members saves the session timeout of stopped ones)", s.groupsWithMembers(of))
 	var open []string
 	for producer, topic := range openTransactions(of, point) {
-		name := s.transactionalIDs[producer]
-		if name == "" {
-			name = fmt.Sprintf("producer %d", producer)
-		}
+		name := cmp.Or(s.transactionalIDs[producer], fmt.Sprintf("producer %d", producer))
 		open = append(open, name+" in "+topic)
 	}
 	all.add("these transactions to end: %s", open)

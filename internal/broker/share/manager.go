@@ -1,6 +1,7 @@
 package share
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"maps"
@@ -101,12 +102,8 @@ type Manager struct {
 
 // New returns a Manager without sessions.
 func New(o Options) *Manager {
-	if o.MaxPartitions == 0 {
-		o.MaxPartitions = DefaultMaxPartitions
-	}
-	if o.MaxSessionPartitions == 0 {
-		o.MaxSessionPartitions = DefaultMaxSessionPartitions
-	}
+	o.MaxPartitions = cmp.Or(o.MaxPartitions, DefaultMaxPartitions)
+	o.MaxSessionPartitions = cmp.Or(o.MaxSessionPartitions, DefaultMaxSessionPartitions)
 	if o.TopicName == nil {
 		o.TopicName = kafka.UUID.String
 	}

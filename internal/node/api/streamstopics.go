@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -74,10 +75,7 @@ func newStreamsTopic(topic topology.InternalTopic) kmsg.CreateTopicsRequestTopic
 	t := kmsg.NewCreateTopicsRequestTopic()
 	t.Topic = topic.Name
 	t.NumPartitions = topic.Partitions
-	t.ReplicationFactor = topic.ReplicationFactor
-	if t.ReplicationFactor == 0 {
-		t.ReplicationFactor = -1
-	}
+	t.ReplicationFactor = cmp.Or(topic.ReplicationFactor, -1)
 	for _, config := range topic.Configs {
 		t.Configs = append(t.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: config.Key, Value: &config.Value})
 	}

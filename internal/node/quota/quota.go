@@ -5,6 +5,7 @@ package quota
 
 import (
 	"hash/maphash"
+	"maps"
 	"net/netip"
 	"strings"
 	"sync"
@@ -252,9 +253,5 @@ func (m *Manager) purgeLocked(now time.Time) {
 		return
 	}
 	m.purged = now
-	for key, u := range m.meters {
-		if u.needed.Load() < now.UnixNano() {
-			delete(m.meters, key)
-		}
-	}
+	maps.DeleteFunc(m.meters, func(_ meterKey, u *usage) bool { return u.needed.Load() < now.UnixNano() })
 }

@@ -1,6 +1,7 @@
 package reader
 
 import (
+	"maps"
 	"sync/atomic"
 	"time"
 )
@@ -91,9 +92,5 @@ func (c *counters) prune(now time.Time) {
 		return
 	}
 	c.pruned = now
-	for name, t := range c.topics {
-		if now.Sub(t.used) >= topicIdleTime {
-			delete(c.topics, name)
-		}
-	}
+	maps.DeleteFunc(c.topics, func(_ string, t *topicCounters) bool { return now.Sub(t.used) >= topicIdleTime })
 }

@@ -3,6 +3,7 @@ package runtime
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -314,11 +315,7 @@ func (t *thread) noteTasks() {
 }
 
 func (t *thread) assignInputs() error {
-	partitions := make([]client.TopicPartition, 0, len(t.inputs))
-	for p := range t.inputs {
-		partitions = append(partitions, p)
-	}
-	return t.consumer.Assign(partitions...)
+	return t.consumer.Assign(slices.Collect(maps.Keys(t.inputs))...)
 }
 
 // stopTasks stops the chosen tasks, drops what they have not committed, and returns their replicas.

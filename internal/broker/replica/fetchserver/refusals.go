@@ -3,6 +3,7 @@ package fetchserver
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"sync"
 	"time"
 
@@ -42,11 +43,7 @@ func (srv *Server) logRefusal(level slog.Level, r refusal, code kafka.ErrorCode,
 	l := &srv.refusals
 	l.mu.Lock()
 	if len(l.logged) == maxRefusalsLogged {
-		for other, at := range l.logged {
-			if now.Sub(at) >= refusalLogInterval {
-				delete(l.logged, other)
-			}
-		}
+		maps.DeleteFunc(l.logged, func(_ refusal, at time.Time) bool { return now.Sub(at) >= refusalLogInterval })
 	}
 	last, known := l.logged[r]
 	due := (known && now.Sub(last) >= refusalLogInterval) || (!known && len(l.logged) < maxRefusalsLogged)
