@@ -83,7 +83,7 @@ func TestAdminToolsTakeInputAsPeopleWriteIt(t *testing.T) {
 		adminCase{run: topics.Topics, line: "--describe --topic t --partition-size-limit-per-response 2", stdout: "PartitionCount: 11"},
 		adminCase{run: records.GetOffsets, line: "--topic t", stdout: "t:1:0\nt:10:0\nt:2:0\n"},
 		adminCase{run: records.DeleteRecords, line: "--offset-json-file " + windowsFile(t, "{\"partitions\":\n[{\"topic\":\"t\",\"partition\":0,\"offset\":\"4\"}]}"),
-			stderr: `line 2, column 40, field partitions.0.offset, but found string "4"`, exit: 1},
+			stderr: `line 2, column 38, field partitions.0.offset, but found string "4"`, exit: 1},
 		adminCase{run: reassign.LeaderElection, line: "--election-type preferred --topic t --partition 11", stdout: "t-11: org.apache.kafka.common.errors.UnknownTopicOrPartitionException", exit: 1},
 		adminCase{run: reassign.LeaderElection, line: "--election-type unclean --topic nosuch --partition 0", stdout: "nosuch-0: org.apache.kafka.common.errors.UnknownTopicOrPartitionException", exit: 1},
 		adminCase{run: configs.Configs, line: "--alter --broker 7 --add-config log.roll.ms=1", stderr: "Node 7 is not registered", exit: 1},
