@@ -90,9 +90,9 @@ func (k *KDC) Kill() error {
 
 func (k *KDC) configure(address string, lines []string) error {
 	var clients strings.Builder
-	clients.WriteString(fmt.Sprintf("[libdefaults]\n%s\ndefault_realm = %s\ndns_lookup_kdc = false\ndns_lookup_realm = false\ndns_uri_lookup = false\n"+
+	fmt.Fprintf(&clients, "[libdefaults]\n%s\ndefault_realm = %s\ndns_lookup_kdc = false\ndns_lookup_realm = false\ndns_uri_lookup = false\n"+
 		"dns_canonicalize_hostname = false\nqualify_shortname = \"\"\nrdns = false\nudp_preference_limit = 1\n"+
-		"[domain_realm]\nlocalhost = %[2]s\n[realms]\n", strings.Join(lines, "\n"), Realm))
+		"[domain_realm]\nlocalhost = %[2]s\n[realms]\n", strings.Join(lines, "\n"), Realm)
 	server := fmt.Sprintf("[kdcdefaults]\nkdc_listen = \"\"\nkdc_tcp_listen = %s\n[logging]\ndefault = STDERR\n[realms]\n", address)
 	for _, realm := range []string{Realm, OtherRealm} {
 		fmt.Fprintf(&clients, "%s = {\nkdc = %s\n}\n", realm, address)

@@ -120,11 +120,6 @@ type changes struct {
 	producerIDs bool
 }
 
-func (c *changes) any() bool {
-	return len(c.features)+len(c.brokers)+len(c.controllers)+len(c.topics)+len(c.configs)+
-		len(c.quotas)+len(c.acls)+len(c.scram)+len(c.tokens) > 0 || c.producerIDs
-}
-
 // touch notes that partitions of the topic changed, or the topic as a whole.
 func (c *changes) touch(topic kafka.UUID, partitions ...int32) {
 	if c.topics == nil {
