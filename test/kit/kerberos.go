@@ -93,12 +93,13 @@ func (k *KDC) configure(address string, lines []string) error {
 	fmt.Fprintf(&clients, "[libdefaults]\n%s\ndefault_realm = %s\ndns_lookup_kdc = false\ndns_lookup_realm = false\ndns_uri_lookup = false\n"+
 		"dns_canonicalize_hostname = false\nqualify_shortname = \"\"\nrdns = false\nudp_preference_limit = 1\n"+
 		"[domain_realm]\nlocalhost = %[2]s\n[realms]\n", strings.Join(lines, "\n"), Realm)
-	server := fmt.Sprintf("[kdcdefaults]\nkdc_listen = \"\"\nkdc_tcp_listen = %s\n[logging]\ndefault = STDERR\n[realms]\n", address)
+	var server strings.Builder
+	fmt.Fprintf(&server, "[kdcdefaults]\nkdc_listen = \"\"\nkdc_tcp_listen = %s\n[logging]\ndefault = STDERR\n[realms]\n", address)
 	for _, realm := range []string{Realm, OtherRealm} {
 		fmt.Fprintf(&clients, "%s = {\nkdc = %s\n}\n", realm, address)
-		server += fmt.Sprintf("%s = {\ndatabase_name = %s\nkey_stash_file = %[2]s.stash\nacl_file = %[2]s.acl\nmax_renewable_life = 1d\n}\n", realm, filepath.Join(k.dir, realm))
+		fmt.Fprintf(&server, "%s = {\ndatabase_name = %s\nkey_stash_file = %[2]s.stash\nacl_file = %[2]s.acl\nmax_renewable_life = 1d\n}\n", realm, filepath.Join(k.dir, realm))
 	}
-	return errors.Join(os.WriteFile(k.Conf, []byte(clients.String()), 0o600), os.WriteFile(filepath.Join(k.dir, "kdc.conf"), []byte(server), 0o600))
+	return errors.Join(os.WriteFile(k.Conf, []byte(clients.String()), 0o600), os.WriteFile(filepath.Join(k.dir, "kdc.conf"), []byte(server.String()), 0o600))
 }
 
 // Env returns the environment variables that point MIT's tools and libraries at the KDC.

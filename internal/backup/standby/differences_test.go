@@ -131,7 +131,7 @@ func TestAPlannedPromotionWaitsForEachDifference(t *testing.T) {
 		"a member that also reads other topics": {want: members + "billing", change: func(c *comparison) {
 			c.of.Exclude = []string{"other"}
 			for number := range int32(100) {
-				c.positions[position{group: "billing", TopicPartition: client.TopicPartition{Topic: "other", Partition: number}}] = 1
+				c.positions[position{group: "billing", Topic: "other", Partition: number}] = 1
 			}
 			c.addGroup("billing", "Stable")
 		}},

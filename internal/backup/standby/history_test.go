@@ -4,7 +4,6 @@ import (
 	"reflect"
 	"testing"
 
-	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/protocol/kafka"
 )
@@ -64,7 +63,7 @@ func TestRenewedCopiesAreAdoptedOnlyWhenTheyAreNotNeeded(t *testing.T) {
 	renewed := []state.Extent{{Copy: 2}, {Copy: 1, From: 8}}
 	point := state.Point{State: state.New()}
 	point.Topics[ordersID] = state.Topic{Partitions: 3, Kind: state.Copied}
-	orders := &topic{Topic: inspect.Topic{Name: "orders", ID: kafka.UUID{8}}, source: ordersID,
+	orders := &topic{Name: "orders", ID: kafka.UUID{8}, source: ordersID,
 		partitions: []*partition{{next: 7}, {next: 8}, {next: 8, awaitsReload: true}}}
 	for number, part := range orders.partitions {
 		part.name.Partition = int32(number)
@@ -73,7 +72,7 @@ func TestRenewedCopiesAreAdoptedOnlyWhenTheyAreNotNeeded(t *testing.T) {
 		point.Partitions[part.source] = state.Partition{Extents: renewed}
 	}
 	// A promotion recognizes a released topic by its saved id, so a topic without records is saved too.
-	empty := &topic{Topic: inspect.Topic{Name: "empty", ID: kafka.UUID{9}}, source: auditID}
+	empty := &topic{Name: "empty", ID: kafka.UUID{9}, source: auditID}
 	r := &round{session: p.openSession(), point: point, current: []*topic{orders, empty}}
 	check(t, r.adoptRenewedCopies(t.Context()))
 	want := map[int32][]state.Extent{0: first, 1: renewed, 2: first}

@@ -31,7 +31,7 @@ func TestAShareGroupWithATrailingStartOffsetIsMovedOrReported(t *testing.T) {
 func TestAShareGroupCountsOnlyWithAStartInAPromotedTopic(t *testing.T) {
 	jobs := client.TopicPartition{Topic: "jobs"}
 	unstarted := position{group: "unstarted", TopicPartition: jobs}
-	outside := position{group: "outside", TopicPartition: client.TopicPartition{Topic: "other"}}
+	outside := position{group: "outside", Topic: "other"}
 	source := &sourceState{topics: map[string]inspect.Topic{"jobs": {ID: kafka.UUID{1}, Partitions: 1}}, ends: map[client.TopicPartition]int64{jobs: 150},
 		positions: map[position]int64{outside: 0}, shareLags: map[position]int64{unstarted: 1, outside: 0}}
 	if drained, repeating := source.drainedShares(), source.repeatingShareGroups(nil); len(drained)+len(repeating) > 0 {

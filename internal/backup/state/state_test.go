@@ -24,7 +24,7 @@ func TestCloneHasMapsOfItsOwn(t *testing.T) {
 	original := New()
 	clone := reflect.ValueOf(original.Clone()).Elem()
 	for _, table := range clone.Fields() {
-		if table := table; table.Kind() == reflect.Map {
+		if table.Kind() == reflect.Map {
 			table.SetMapIndex(reflect.Zero(table.Type().Key()), reflect.Zero(table.Type().Elem()))
 		}
 	}

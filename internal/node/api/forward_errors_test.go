@@ -40,7 +40,7 @@ func TestEveryForwardedRequestCanFail(t *testing.T) {
 // addElements gives each list in a request one element.
 func addElements(v reflect.Value) {
 	for _, f := range v.Fields() {
-		if f := f; f.Kind() == reflect.Slice {
+		if f.Kind() == reflect.Slice {
 			f.Set(reflect.MakeSlice(f.Type(), 1, 1))
 			if f.Index(0).Kind() == reflect.Struct {
 				addElements(f.Index(0))

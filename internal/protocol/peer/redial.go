@@ -78,7 +78,6 @@ func outcomeOfStruct(v reflect.Value) outcome {
 	}
 	items := inconclusive
 	for _, list := range v.Fields() {
-		list := list
 		if list.Kind() != reflect.Slice || list.Type().Elem().Kind() != reflect.Struct {
 			continue
 		}

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"barnabas/test/chaos/history"
 	"barnabas/test/chaos/workload"
 )
 
@@ -98,7 +97,7 @@ func TestAnElectionExplainsOnlyWhatItsLeaderMissed(t *testing.T) {
 		"in another partition":     {at: 7, index: 1},
 	} {
 		entry := workload.Entry{Sent: second(c.at), Acknowledged: second(c.at), Seen: second(c.seen),
-			Partition: history.Partition{Topic: "t", Index: c.index}}
+			Topic: "t", Index: c.index}
 		if got := e.mayLose(entry); got != c.want {
 			t.Errorf("a record acknowledged %s: mayLose is %t", name, got)
 		}
