@@ -106,6 +106,8 @@ func TestContainerWithDataOfAnEarlierRelease(t *testing.T) {
 		elsewhere = node + "log.dirs=ROOT/volume\n"
 		shorter   = node + "log.retention.ms=1\n"
 	)
+	ssl := bitnamiClients("SSL") + "KAFKA_CFG_SSL_KEYSTORE_LOCATION=/k KAFKA_CFG_SSL_TRUSTSTORE_LOCATION=/t"
+	sasl := bitnamiClients("SASL_PLAINTEXT") + "KAFKA_CLIENT_USERS=a KAFKA_CLIENT_PASSWORDS=hunter2"
 	for _, c := range []struct{ name, data, environ, apacheFile, bitnamiFile, cluster, want, part string }{
 		{name: "a new node", environ: volume + " " + retention, part: "[/volume]"},
 		{name: "nothing is set", data: "/data", part: "[/data]"},
@@ -160,6 +162,9 @@ func TestContainerWithDataOfAnEarlierRelease(t *testing.T) {
 			want: confirms, part: "log.retention.hours (environment variable KAFKA_LOG_RETENTION_HOURS, which is not read)"},
 		{name: "an escape", data: "/data:adopted", environ: `KAFKA_BROKER_RACK=hunter2\\b`, want: confirms, part: "broker.rack ("},
 		{name: "a REST proxy", data: "/data:adopted", environ: "KAFKA_REST_BOOTSTRAP_SERVERS=localhost:9092", want: confirms, part: "KAFKA_REST_BOOTSTRAP_SERVERS"},
+		{name: "client authentication", data: "/data:adopted", environ: ssl, want: confirms, part: "listener.name.out.ssl.client.auth ("},
+		{name: "confirmed client authentication", data: "/data:adopted", environ: ssl + adopt},
+		{name: "further mechanisms", data: "/data:adopted", environ: sasl, want: confirms, part: "sasl.enabled.mechanisms ("},
 		{name: "the directory of another image", data: confluentLogDir + ":adopted", want: confirms, part: "log.dirs (product default)"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
