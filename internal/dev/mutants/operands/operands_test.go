@@ -16,9 +16,9 @@ const guard = `package guard
 
 const strict = true && !false
 
-type verdict bool
+type namedBool bool
 
-func within(n int, open verdict) verdict {
+func inRange(n int, open namedBool) namedBool {
 	return open || (n >= 0 &&
 		n < 10)
 }
@@ -41,7 +41,7 @@ const guardTest = `package guard
 import "testing"
 
 func TestWithin(t *testing.T) {
-	if !within(5, false) || within(10, false) {
+	if !inRange(5, false) || inRange(10, false) {
 		t.Fail()
 	}
 }
