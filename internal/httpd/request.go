@@ -16,6 +16,10 @@ type Request struct {
 	ContentType string
 	// Status, if a handler sets it, replaces Route.Status.
 	Status int
+	// Author is who has sent the request, if that is known.
+	Author Author
+	// Caller is what Service.Authenticate leaves for the handler.
+	Caller any
 
 	server  *requestEnv
 	writer  http.ResponseWriter
@@ -25,6 +29,17 @@ type Request struct {
 	sent    int   // the status, once the header is written
 	written int
 }
+
+// Author is the user of a request.
+type Author struct {
+	// Principal is such as "User:alice".
+	Principal string
+	// OnBehalfOf is the principal for which a service has sent the request, or empty.
+	OnBehalfOf string
+}
+
+// IsChange reports whether the request's route changes something.
+func (r *Request) IsChange() bool { return r.route != nil && r.route.Change != "" }
 
 // Stopping returns a context that ends when the server starts to stop. A handler that waits
 // without a natural end, such as a long poll, returns then.

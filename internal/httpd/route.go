@@ -53,6 +53,8 @@ type Route struct {
 	Body, Response any
 	// Open exempts the route from authentication, because its handler checks a signature.
 	Open bool
+	// Change is the name of the operation in the audit log, such as "DeleteSubject". It is empty if the route changes nothing.
+	Change string
 	// Status is that of a success. The default is 200, or 204 if Response is nil.
 	Status int
 	// Handle returns the value to send as JSON, a Raw, or nil for no body. An error that is not an

@@ -69,6 +69,13 @@ func (a *Authorizer) Allows(c security.Client, op kmsg.ACLOperation, resource km
 	return s.deny == nil && (s.allowed || (a.allowIfNoACL && !s.hasACLs))
 }
 
+// Denies reports whether a DENY applies to the client's operation on the resource.
+func (a *Authorizer) Denies(c security.Client, op kmsg.ACLOperation, resource kmsg.ACLResourceType, name string) bool {
+	s := newSearch(c, op)
+	a.Index().visitPatterns(resource, name, s.visit)
+	return s.deny != nil
+}
+
 // AllowsAny reports whether the client may do op with some resource of the type, whether or
 // not that resource exists. op must be one that no other operation implies.
 func (a *Authorizer) AllowsAny(c security.Client, op kmsg.ACLOperation, resource kmsg.ACLResourceType) bool {

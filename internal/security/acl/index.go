@@ -106,6 +106,13 @@ func (x *Index) visitPatterns(resource kmsg.ACLResourceType, name string, visit 
 	}
 }
 
+// Names reports whether a pattern other than the wildcard applies to a resource.
+func (x *Index) Names(resource kmsg.ACLResourceType, name string) bool {
+	prefixed := false
+	n := x.trees[typeSlot(resource)].visitPrefixes(name, func(*byPrincipal) { prefixed = true })
+	return prefixed || (n != nil && immut.Len(n.literal) > 0 && name != Wildcard)
+}
+
 // Find returns the ACLs that the filter selects, in the order of Compare. It looks at all
 // ACLs only if the filter names neither a resource nor a principal.
 func (x *Index) Find(f Filter) []Stored {

@@ -19,6 +19,8 @@ const (
 	NodeName = "barnabas-node"
 	// Admin is the super user among the clients.
 	Admin = "admin"
+	// ServicePrefix begins the names of the services' users, so that they differ from those of applications.
+	ServicePrefix = "barnabas-"
 	// Mechanism is the SASL mechanism of all clients.
 	Mechanism = "SCRAM-SHA-512"
 	// AuthorityDays is how long a new authority is valid.
