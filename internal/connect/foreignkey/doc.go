@@ -12,6 +12,7 @@
 //  1. The records of a partition are released in their order, and its offset does not pass one that is held.
 //  2. A record is released only after the older records of all partitions. That is certain if their producer has
 //     transactions, and otherwise holds for those that were below the high watermark a second after it.
+//     Package cdc puts the records that a delete depends on there before it sends the delete.
 //     A topic that delivery has paused holds back only deletes, because it may be waiting for the others.
 //  3. A delete is left out if its row is written again and a child of that new row has already been released.
 //  4. Records that Uncommitted admits together can be repeated after a crash, and leave the tables as they were.

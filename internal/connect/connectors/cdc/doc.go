@@ -21,6 +21,8 @@
 //	copies.go       the hidden columns of a table's copies
 //	emitter.go      change events, tombstones and heartbeats
 //	repeats.go      the header that orders the changes of a key at one position
+//	uncommitted.go  the commits that keep the actions of foreign keys in order without transactions
+//	foreign_keys.go the foreign keys that have actions
 //	altered.go      values that are replaced, and their count
 //	unsent.go       dropped changes, and the columns that events need
 //	reselect.go     ReselectColumnsPostProcessor

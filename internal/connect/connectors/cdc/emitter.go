@@ -26,6 +26,10 @@ type Connector struct {
 	// SourceSchema is the name of the block's schema, and SourceFields follow the common fields.
 	SourceSchema string
 	SourceFields []connect.Field
+	// LogsActions is set if the rows that the action of a foreign key changes always have events.
+	LogsActions bool
+	// HasWholeRows is set if the old row of a change always has the columns outside its key too.
+	HasWholeRows bool
 }
 
 // Source is the origin of an event.
@@ -54,6 +58,8 @@ type Emitter struct {
 	Unavailable unavailable.Cause
 	// Rows is set by the connector before it emits changes. It is used only with post.processors.
 	Rows RowReader
+	// Stream is set along with Rows. It is used only without transactions.
+	Stream Stream
 
 	task connect.SourceTask
 	// lifetime is the context with which the task was opened.
@@ -70,6 +76,10 @@ type Emitter struct {
 	incremental *Incremental
 	copies      copies
 	repeats     repeats
+
+	logsActions, hasWholeRows bool
+	foreignKeys               foreignKeys
+	uncommitted               uncommitted
 
 	heartbeatKey, heartbeatValue *connect.Schema
 	lastHeartbeat                time.Time
@@ -97,6 +107,9 @@ type Emitter struct {
 func NewEmitter(ctx context.Context, task connect.SourceTask, config *Config, connector Connector) *Emitter {
 	e := &Emitter{task: task, lifetime: ctx, log: task.Log(), config: config, name: connector.Name, version: cmp.Or(connector.Version, Version),
 		database: connector.Database, matchedEntries: map[string]bool{}, topicOwners: map[string]TableID{}, headers: make([]connect.Header, 1)}
+	e.logsActions = connector.LogsActions
+	e.hasWholeRows = connector.HasWholeRows
+	e.uncommitted = newUncommitted()
 	e.Source.Fields = make([]connect.Value, len(connector.SourceFields))
 	marker := Semantic("data.Enum", connect.String, "allowed", "true,first,first_in_data_collection,last_in_data_collection,last,false,incremental")
 	marker.Optional = true
@@ -233,6 +246,9 @@ func (e *Emitter) read(b connect.Batch, t *Table, row []connect.Value, source *S
 
 // Create emits an insert. One into the signal table is also a signal.
 func (e *Emitter) Create(b connect.Batch, t *Table, row []connect.Value) error {
+	if err := e.commitBefore(b, change{op: "c", table: t, after: row}); err != nil {
+		return err
+	}
 	if t.signal != nil && e.incremental != nil && !e.Replaying {
 		e.incremental.receive(signalID(row[t.signal[0]]), row[t.signal[1]].Text(), row[t.signal[2]].Text())
 	}
@@ -255,6 +271,9 @@ func (e *Emitter) create(b connect.Batch, t *Table, row []connect.Value, unavail
 
 // Delete emits a delete and its tombstone.
 func (e *Emitter) Delete(b connect.Batch, t *Table, before []connect.Value) error {
+	if err := e.commitBefore(b, change{op: "d", table: t, before: before}); err != nil {
+		return err
+	}
 	e.scratch.Reset()
 	return e.delete(b, t, before, nil)
 }
@@ -275,6 +294,9 @@ func (e *Emitter) Update(b connect.Batch, t *Table, before, after []connect.Valu
 
 // UpdatePartial is Update for a row with placeholders, whose columns are true in unavailable.
 func (e *Emitter) UpdatePartial(b connect.Batch, t *Table, before, after []connect.Value, unavailable []bool) error {
+	if err := e.commitBefore(b, change{op: "u", table: t, before: before, after: after}); err != nil {
+		return err
+	}
 	s := &e.scratch
 	s.Reset()
 	oldKey := t.keyOf(s, before)
@@ -307,6 +329,9 @@ func (e *Emitter) UpdatePartial(b connect.Batch, t *Table, before, after []conne
 
 // Truncate emits the truncation of a table.
 func (e *Emitter) Truncate(b connect.Batch, t *Table) error {
+	if err := e.commitBefore(b, change{op: "t", table: t}); err != nil {
+		return err
+	}
 	e.incremental.truncated(t)
 	if e.config.Skips("t") {
 		return nil

@@ -131,15 +131,16 @@ func (s *stream) handleRows(b *trackedBatch, e *binlog.Event) error {
 	s.setEventSource(t.id, e)
 	s.tx.changes = true
 	s.changed = t
-	for row := int64(0); len(rows.Data) > 0; row++ {
+	for s.tx.row = 0; len(rows.Data) > 0; s.tx.row++ {
 		if s.tx.events == s.tx.skip.events {
-			s.emitter.Replaying = row < s.tx.skip.rows
+			s.emitter.Replaying = s.tx.row < s.tx.skip.rows
 		}
-		s.emitter.Source.Fields[sourceRow] = connect.Int32Value(int32(row))
+		s.emitter.Source.Fields[sourceRow] = connect.Int32Value(int32(s.tx.row))
 		if err := s.emitRow(b, t, e.Type, &rows); err != nil && !errors.Is(err, cdc.ErrDropped) {
 			return err
 		}
 	}
+	s.tx.row = 0
 	return nil
 }
 

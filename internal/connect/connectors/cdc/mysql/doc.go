@@ -53,6 +53,7 @@
 //	snapshot_order.go whether the tables and the key are still those of a snapshot's position
 //	snapshot_xa.go    starting a snapshot while no XA transaction is prepared
 //	blocking.go       blocking snapshots
+//	foreign_keys.go   the foreign keys, and marks before single changes
 //	reselect.go       reading columns for ReselectColumnsPostProcessor
 //	scan.go           reading a table in key order; chunks of incremental snapshots
 //	schema_events.go  the schema change topic

@@ -159,6 +159,7 @@ func (s *fakeServer) respond(session *dbtest.Session, sql string, args []any) *d
 	case is("SHOW CREATE TABLE"):
 		name := strings.Split(sql, "`")[3]
 		rows = append(rows, []any{name, s.definition(name)})
+	case sql == foreignKeysQuery:
 	case is("FLUSH TABLES"), is("XA RECOVER"), is("SHOW GLOBAL STATUS"), is("SELECT @@global.gtid_purged"), is("SELECT @@global.gtid_slave_pos"):
 	default:
 		return nil

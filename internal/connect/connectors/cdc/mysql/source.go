@@ -71,7 +71,7 @@ func (c *Connector) OpenSource(ctx context.Context, task connect.SourceTask) (co
 	s.emitter = cdc.NewEmitter(ctx, task, &c.common, cdc.Connector{Name: c.name, SourceSchema: "io.debezium.connector." + c.name + ".Source", SourceFields: []connect.Field{
 		cdc.Optional("table", connect.String), cdc.Required("server_id", connect.Int64), cdc.Optional("gtid", connect.String), cdc.Required("file", connect.String),
 		cdc.Required("pos", connect.Int64), cdc.Required("row", connect.Int32), cdc.Optional("thread", connect.Int64), cdc.Optional("query", connect.String),
-	}})
+	}, HasWholeRows: true})
 	s.incremental = s.emitter.Incremental(&chunkReader{source: s})
 	if c.schemaChanges {
 		s.schemaTopic = newSchemaTopic(c, s.emitter)
@@ -178,7 +178,7 @@ func (s *source) Poll(ctx context.Context, batch connect.Batch) error {
 // trackedBatch counts records and keeps the worker's errors apart from the server's.
 type trackedBatch struct {
 	connect.Batch
-	// records counts those since the last mark.
+	// records counts those since the last call of source.mark.
 	records int
 	// err is the result of the last call to the worker. Poll returns it unchanged.
 	err error
@@ -187,6 +187,16 @@ type trackedBatch struct {
 func (b *trackedBatch) Add(record *connect.Record) error {
 	b.records++
 	b.err = b.Batch.Add(record)
+	return b.err
+}
+
+func (b *trackedBatch) Mark(partition, offset connect.Position) error {
+	b.err = b.Batch.Mark(partition, offset)
+	return b.err
+}
+
+func (b *trackedBatch) Commit() error {
+	b.err = b.Batch.Commit()
 	return b.err
 }
 
@@ -216,10 +226,15 @@ func (s *source) markState() markState {
 
 // mark marks the offset if it has changed, or if there are records since the last mark.
 func (s *source) mark(b *trackedBatch) error {
-	state := s.markState()
-	if state == s.marked && b.records == 0 && !s.catalog.changed {
+	if s.markState() == s.marked && b.records == 0 && !s.catalog.changed {
 		return nil
 	}
+	b.records = 0
+	return s.markOffset(b)
+}
+
+func (s *source) markOffset(b connect.Batch) error {
+	s.marked = s.markState()
 	if err := s.storeDefinitions(); err != nil {
 		return err
 	}
@@ -231,10 +246,7 @@ func (s *source) mark(b *trackedBatch) error {
 		delete(position, "definitions")
 		s.warnOfSize("they do not fit beside the state of the snapshot")
 	}
-	b.err = b.Mark(s.config.common.Partition(), position)
-	s.marked = state
-	b.records = 0
-	return b.err
+	return b.Mark(s.config.common.Partition(), position)
 }
 
 // storeDefinitions brings the offset's definitions up to date.

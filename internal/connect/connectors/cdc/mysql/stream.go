@@ -61,6 +61,8 @@ type transaction struct {
 	query       []byte
 	// events counts the events since BEGIN, as Debezium does. BEGIN itself is the first.
 	events int64
+	// row counts the rows of the current event that have been handled. It is zero between events.
+	row int64
 	// skip is the part that an earlier task has emitted. It is set only for the transaction that the
 	// offset names, and no mark is made until events has passed it.
 	skip partial
@@ -93,6 +95,7 @@ func (s *source) startStream() error {
 	}
 	s.stream = &stream{source: s, conn: conn, firstEnd: end, lastChange: end, resuming: s.offset.partial != partial{}}
 	s.emitter.Rows = s.stream
+	s.emitter.Stream = s.stream
 	s.log.Info("reading the binlog", "position", s.offset.position.String(), "gtids", s.offset.encode()["gtids"])
 	return nil
 }

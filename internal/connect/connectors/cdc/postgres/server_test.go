@@ -196,7 +196,7 @@ func (s *fakeServer) catalog(sql string) *dbtest.Result {
 		rows = append(rows, []any{"t", "t", nil})
 	case strings.HasSuffix(sql, "::regclass::oid"):
 		rows = append(rows, []any{slices.Index(s.names, strings.Split(sql, `"`)[3])})
-	case is("WITH RECURSIVE"), is("SELECT evtenabled"), is("SELECT l.virtualtransaction"):
+	case is("WITH RECURSIVE"), is("WITH links"), is("SELECT evtenabled"), is("SELECT l.virtualtransaction"):
 	case is("SELECT row_security_active"):
 		rows = append(rows, []any{"f"})
 	case is("SELECT setting FROM pg_settings"):

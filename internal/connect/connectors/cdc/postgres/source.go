@@ -85,7 +85,7 @@ func (c *connector) OpenSource(ctx context.Context, task connect.SourceTask) (co
 	s.emitter = cdc.NewEmitter(ctx, task, &c.Config, cdc.Connector{Name: "postgresql", Database: c.database.Database, SourceSchema: "io.debezium.connector.postgresql.Source", SourceFields: []connect.Field{
 		cdc.Required("schema", connect.String), cdc.Required("table", connect.String), cdc.Optional("txId", connect.Int64), cdc.Optional("lsn", connect.Int64),
 		cdc.Optional("xmin", connect.Int64), cdc.Optional("origin", connect.String), cdc.Optional("origin_lsn", connect.Int64),
-	}})
+	}, LogsActions: true})
 	s.emitter.Source.Database = c.database.Database
 	s.incremental = s.emitter.Incremental(&chunkReader{source: s})
 	if err := s.open(ctx); err != nil {
@@ -312,6 +312,7 @@ func (s *source) poll(ctx context.Context, b *batch) (err error) {
 			return err
 		}
 		s.emitter.Rows = s.stream
+		s.emitter.Stream = s.stream
 	}
 	return s.stream.poll(ctx, b)
 }

@@ -29,6 +29,8 @@ type stream struct {
 	xid    uint32
 	change lsn
 	count  int64
+	// beforeChange is source.position as it was before that change.
+	beforeChange position
 	// lastCommit is the end of the last transaction that the server has sent.
 	lastCommit lsn
 	// recent holds the ids of the last transactions, as a ring whose next place is ended. A chunk is
@@ -372,6 +374,7 @@ func (s *stream) commit(b connect.Batch, d *decoder) (err error) {
 
 // step moves to the next change of the transaction, which may lie before the offset.
 func (s *stream) step(kind string, at lsn) {
+	s.beforeChange = s.position
 	if at != s.change {
 		s.change = at
 		s.count = 0
