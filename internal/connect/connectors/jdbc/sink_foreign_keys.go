@@ -128,7 +128,7 @@ func (s *sink) nameRow(prefix string, fields []*field, r *connect.Record) string
 		if value.IsNull() {
 			return ""
 		}
-		text = textvalue.Append(append(text, 0), value)
+		text = textvalue.AppendLiteral(append(text, 0), value) // Append would drop the milliseconds of a time.
 	}
 	return string(text)
 }

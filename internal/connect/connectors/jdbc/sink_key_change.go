@@ -7,6 +7,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/connect/connectors/jdbc/dialect"
+	"barnabas/internal/connect/convert/textvalue"
 )
 
 // Change capture turns an update of a primary key into a delete and an insert, and marks them with these headers. In
@@ -22,14 +23,12 @@ func headerOf(r *connect.Record, name string) (value connect.Value, found bool) 
 	return r.Headers[at].Value, true
 }
 
-// newKeyOf returns the values to which a delete changes the key of a parent row, or nil. A header has no schema, so
-// only integers and strings keep their meaning in it.
+// newKeyOf returns the values to which a delete changes the key of a parent row, or nil.
 func (s *sink) newKeyOf(ctx context.Context, r *connect.Record, p *plan) (key []connect.Value, err error) {
 	if !p.delete || s.insertMode != "upsert" {
 		return nil, nil
 	}
-	header, found := headerOf(r, newKeyHeader)
-	if !found {
+	if _, found := headerOf(r, newKeyHeader); !found {
 		return nil, nil
 	}
 	shape, err := s.shapeOf(ctx, r)
@@ -38,21 +37,36 @@ func (s *sink) newKeyOf(ctx context.Context, r *connect.Record, p *plan) (key []
 	}
 	for i := range p.fields {
 		f := &p.fields[i]
-		value, _ := header.Get(f.name)
-		if f.origin == fromKeyField { // Debezium's sink names a field after its column.
-			value, _ = header.Get(r.Key.Schema().Fields()[f.index].Name)
-		}
-		switch {
-		case value.IsNull() || f.column.AlwaysIdentity || value.Logical() != connect.NoLogical:
-			return nil, nil
-		case value.Type() == connect.String && f.schema.Type() == connect.String:
-		case value.Type() <= connect.Int64 && f.schema.Type() <= connect.Int64 && f.schema.Name() == "":
-		default:
+		value, ok := newValueOf(r, f)
+		if !ok || f.column.AlwaysIdentity {
 			return nil, nil
 		}
 		key = append(key, value)
 	}
 	return key, nil
+}
+
+// newValueOf reads a field of the new key. The default header converter writes no schema, and guesses types when it
+// reads, so the header's text is read with the schema of the old key. Another converter may have kept the type.
+func newValueOf(r *connect.Record, f *field) (connect.Value, bool) {
+	name := f.name
+	if f.origin == fromKeyField { // Debezium's sink names a field after its column.
+		name = r.Key.Schema().Fields()[f.index].Name
+	}
+	for _, h := range r.Origin.Headers {
+		if h.Key != newKeyHeader {
+			continue
+		}
+		if value, ok := textvalue.ParseField(string(h.Value), name, f.schema); ok {
+			return value, true
+		}
+	}
+	header, _ := headerOf(r, newKeyHeader)
+	value, _ := header.Get(name)
+	if value.IsNull() || value.Logical() != f.schema.Logical() {
+		return value, false
+	}
+	return value, value.Type() == f.schema.Type() || max(value.Type(), f.schema.Type()) <= connect.Int64
 }
 
 // changeKey queues the update of a row's key. It changes nothing if a row has the new key, as when the records are repeated.
