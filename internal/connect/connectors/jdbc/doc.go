@@ -51,6 +51,7 @@
 //	sink_row_key.go     which row a record changes
 //	sink_foreign_keys.go  which rows a record refers to, for package foreignkey
 //	sink_key_change.go  a change of a parent's primary key
+//	sink_overtaken.go   inserts that a restart repeats in a table that refers to itself
 //	sink_planner.go     one task for tables with cascading foreign keys
 //	sink_matched.go     reporting records that change more or less than they say
 //	sink_zero.go        a 0 for an AUTO_INCREMENT column

@@ -126,9 +126,20 @@ func (s *sink) write(ctx context.Context, records []connect.Record) error {
 		s.rows[0].plan.incomplete = true
 		err = s.commit(ctx, records)
 	}
+	if isInserted, failure := s.isInsertedAlready(ctx, records, err); failure != nil {
+		return s.explain(failure)
+	} else if isInserted {
+		clear(s.rows)
+		s.rows = s.rows[:0]
+		return s.explainCommit(s.commitRows(ctx, records))
+	}
 	if isRefusal(err) {
 		return s.noteViolation(ctx, records, err, s.refusalOf(records, err))
 	}
+	return s.explainCommit(err)
+}
+
+func (s *sink) explainCommit(err error) error {
 	if errors.Is(err, errOffsetMoved) || errors.Is(err, errTableUnusable) {
 		return err
 	}
@@ -163,6 +174,11 @@ func (s *sink) commit(ctx context.Context, records []connect.Record) error {
 		}
 		s.rows = append(s.rows, row{record: &records[i], plan: p, newKey: newKey})
 	}
+	return s.commitRows(ctx, records)
+}
+
+// commitRows writes s.rows, and the offsets after records.
+func (s *sink) commitRows(ctx context.Context, records []connect.Record) error {
 	var next map[client.TopicPartition]int64
 	if s.offsets != nil {
 		next = s.offsets.offsetsToStore(records)
