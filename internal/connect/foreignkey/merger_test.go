@@ -287,6 +287,7 @@ func TestOrderOfOneTimestampIsInferredWithoutPositions(t *testing.T) {
 		"a parent lives briefly":      "+c1 +l1>c1 -c1",
 		"a child leaves its parent":   "+l1>c2 -c1",
 		"to one that changes later":   "+l1>c2 -c1 +c2",
+		"behind a doomed sibling":     "+l1>c1 +l2>c2 -l1 -c3 -c1 +c1",
 		"a leaf waits for its parent": "-l1 +l2 +n1>l2",
 	} {
 		t.Run(name, func(t *testing.T) {

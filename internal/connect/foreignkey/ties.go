@@ -15,6 +15,8 @@ type tie struct {
 	stopsAtDelete bool
 	// writers has, for the name of a parent row, each lane's last record that writes it.
 	writers map[string][]writer
+	// lastDeletes has, for each row, the left of its lane when its last delete is the next record.
+	lastDeletes map[string]int
 }
 
 // lane is the part of a tie that one partition has: the first left of its held records.
@@ -59,18 +61,18 @@ func (m *Merger) oldestTie() *tie {
 
 func (t *tie) findWriters() {
 	t.writers = map[string][]writer{}
-	deleted := map[string]bool{}
+	t.lastDeletes = map[string]int{}
 	for _, l := range t.lanes {
 		for i := range l.left {
 			r := l.held[i].Relation
 			switch {
 			case r == nil:
 			case r.Deletes:
-				deleted[r.Row] = true
+				t.lastDeletes[r.Row] = l.left - i
 			default:
 				for _, name := range r.Names {
 					others := slices.DeleteFunc(t.writers[name], func(w writer) bool { return w.lane == l })
-					t.writers[name] = append(others, writer{lane: l, left: l.left - i, followsDelete: deleted[r.Row]})
+					t.writers[name] = append(others, writer{lane: l, left: l.left - i, followsDelete: t.lastDeletes[r.Row] > 0})
 				}
 			}
 		}
@@ -136,6 +138,9 @@ func (t *tie) rank(l *lane) int {
 	if r != nil && r.FollowsKeyChange {
 		return rankWaiting
 	}
+	if r != nil && t.isDeletedLater(l) { // Its wait could only hold back a row that is leaving a deleted parent.
+		return rankFree
+	}
 	rank := rankFree
 	for _, w := range t.awaitedBy(l) {
 		if w.followsDelete || !r.Table.IsParent() {
@@ -144,6 +149,13 @@ func (t *tie) rank(l *lane) int {
 		rank = rankMayLeaveParent
 	}
 	return rank
+}
+
+// isDeletedLater reports whether the tie still has a delete for the row of a lane's first record.
+func (t *tie) isDeletedLater(l *lane) bool {
+	row := l.held[0].Relation.Row
+	left := t.lastDeletes[row]
+	return row != "" && left > 0 && left < l.left
 }
 
 func (t *tie) rankOfDelete(l *lane) int {
