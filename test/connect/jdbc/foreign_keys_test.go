@@ -59,10 +59,15 @@ func (s *shop) put(name string, settings ...string) {
 // createTopics returns the topics of a capture with the prefix.
 func (s *shop) createTopics(prefix string) (topics []string) {
 	for _, table := range shopTableNames {
-		topics = append(topics, prefix+"."+s.schema()+"."+table)
-		s.must(s.admin.CreateTopics(s.Context(), client.NewTopic{Name: topics[len(topics)-1], Partitions: 2}))
+		topics = append(topics, s.createTopic(prefix, table))
 	}
 	return topics
+}
+
+func (s *shop) createTopic(prefix, table string) string {
+	topic := prefix + "." + s.schema() + "." + table
+	s.must(s.admin.CreateTopics(s.Context(), client.NewTopic{Name: topic, Partitions: 2}))
+	return topic
 }
 
 func (s *shop) capture(id int, prefix string, tables []string, settings ...string) {

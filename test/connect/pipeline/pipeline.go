@@ -45,7 +45,7 @@ type Pipeline struct {
 
 // Start builds the binary and starts the processes, which end with the test. Converters are JsonConverter
 // without schemas for values, and StringConverter for keys.
-func Start(t *testing.T, workers int) *Pipeline {
+func Start(t *testing.T, workers int, workerProperties ...string) *Pipeline {
 	p := &Pipeline{T: t, committed: map[string]client.Offsets{}}
 	dir := t.TempDir()
 	barnabas, err := kit.BuildBarnabas(dir)
@@ -57,9 +57,9 @@ func Start(t *testing.T, workers int) *Pipeline {
 	p.Must(cluster.Start())
 	p.Must(cluster.CreateTopic(Topic, Partitions, 1))
 	for range workers {
-		w, err := kit.NewWorker(t, barnabas, dir, kit.WorkerOptions{Bootstrap: cluster.Bootstrap(), Env: kit.NoAWSLookups(), Properties: []string{
+		w, err := kit.NewWorker(t, barnabas, dir, kit.WorkerOptions{Bootstrap: cluster.Bootstrap(), Env: kit.NoAWSLookups(), Properties: append([]string{
 			"session.timeout.ms=3000", "consumer.session.timeout.ms=3000", "consumer.heartbeat.interval.ms=500", "offset.flush.interval.ms=2000",
-			"value.converter.schemas.enable=false", "key.converter=org.apache.kafka.connect.storage.StringConverter"}})
+			"value.converter.schemas.enable=false", "key.converter=org.apache.kafka.connect.storage.StringConverter"}, workerProperties...)})
 		p.Must(err)
 		p.Must(w.Launch())
 		p.Workers = append(p.Workers, w)
