@@ -29,6 +29,16 @@ type Source struct {
 
 	committed map[string]string // guarded by mu
 	waiting   []func()
+	coverage  connect.Position
+}
+
+// LoadCoverage implements recreation.Ledger.
+func (s *Source) LoadCoverage(context.Context) (connect.Position, error) { return s.coverage, nil }
+
+// StoreCoverage implements recreation.Ledger.
+func (s *Source) StoreCoverage(_ context.Context, facts connect.Position) error {
+	s.coverage = facts
+	return nil
 }
 
 type sourceTask struct {

@@ -25,6 +25,7 @@
 //	source.go       MirrorSourceConnector: keys and planning
 //	source_task.go  copying records
 //	source_positions.go  offsets, and the logs that they belong to
+//	source_coverage.go   records that were deleted before a partition had an offset
 //	topics.go       creating topics and copying their configurations
 //	retention.go    the retention that a source topic inherits from its brokers
 //	acls.go         copying ACLs

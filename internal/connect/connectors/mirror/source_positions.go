@@ -129,7 +129,7 @@ func (t *sourceTask) markKnownStarts(batch connect.Batch) error {
 		if err != nil {
 			return t.readError(err)
 		}
-		if start < 0 || t.newIDs[p.Topic] != "" {
+		if start < 0 || !p.isChecked || t.newIDs[p.Topic] != "" {
 			continue
 		}
 		if err := p.advance(batch, start); err != nil {

@@ -27,6 +27,7 @@ type sourceTask struct {
 	unplaced []*partitionCopy
 	// unread holds the partitions that begin at the start of their log, until that offset is marked.
 	unread      []*partitionCopy
+	coverage    recreation.Coverage
 	recreations recreation.Watch
 	// newIDs has the ids that the consumer has reported and the partitions have not followed yet, by topic. It
 	// outlasts a poll only for a topic that is being restored, which is looked at again at followAt.
@@ -58,6 +59,8 @@ type partitionCopy struct {
 	syncKey       []byte
 	// synced is the source offset of the last regular offset sync, or -1.
 	synced int64
+	// isChecked is set once a partition without an offset is known to have lost no record before its start.
+	isChecked bool
 	// isLeftOut is set once the partition is known to hold Connect's configurations.
 	isLeftOut bool
 }
@@ -74,6 +77,9 @@ func (c *sourceConnector) OpenSource(ctx context.Context, task connect.SourceTas
 	}
 	ctx, t.stop = context.WithCancel(ctx)
 	err = t.resume()
+	if err == nil {
+		err = t.loadCoverage(ctx)
+	}
 	if err == nil && c.syncs.enabled {
 		t.writer, err = startSyncWriter(c, task.Log())
 	}
@@ -138,6 +144,9 @@ func (t *sourceTask) Poll(ctx context.Context, batch connect.Batch) error {
 		return err
 	}
 	if err := t.checkGaps(ctx, polled); err != nil {
+		return err
+	}
+	if err := t.checkUnread(ctx); err != nil {
 		return err
 	}
 	if err := t.copyPolled(batch, records, polled); err != nil {

@@ -8,6 +8,8 @@
 //  2. A reader passes records that were deleted before it read them only if the user has set auto.offset.reset,
 //     or they are those of a repartition topic.
 //  3. No two topics of one name, unless one continues the other, give a sink the same offset plus its base.
+//  4. A connector's position in a partition that was created after it first ran with its selection of topics is 0,
+//     until it has stored another.
 //
 // Files:
 //
@@ -15,5 +17,6 @@
 //	topic.go       requests for a topic's id and origin
 //	origin.go      the topic that a restore has copied, and where its readers go on
 //	gap.go         positions below the start of the log
+//	coverage.go    which partitions are younger than a connector
 //	history.go     what a sink may ask of a topic's past: the base of its offsets, and its end
 package recreation

@@ -59,12 +59,14 @@
 //	sink_delivery.go   the sink's side of package delivery; confirming ownership
 //	sink_merge.go      the sink's side of package foreignkey
 //	sink_altered.go    rounding, and counting each altered record once
+//	sink_tombstones.go  tombstones that only repeat a delete, and are no loss
 //	changes.go         warnings about data that converters and transforms alter
 //	sink_convert.go    from the consumer's records to a sink's
 //	sink_unavailable.go  placeholders for values that capture could not read
 //	sink_recreated.go  topics that are deleted and created again under a sink
 //	sink_restored.go   the origin of a topic that a restore has created
 //	sink_positions.go  positions in a topic with a new id, and below the start of the log
+//	sink_coverage.go   positions in partitions for which the group has no offset
 //	sink_generations.go  numbering the topics that a sink has read under one name
 //	history.go         what the worker stores about a connector besides its offsets
 //	successor.go       a connector that is created with the name and the offsets of a deleted one

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 	"net/http"
+	"slices"
 	"strconv"
 
 	"barnabas/client"
@@ -89,6 +90,7 @@ func (r *Runner) ResetOffsets(ctx context.Context, config map[string]string) (me
 
 // modifyOffsets deletes all offsets if changes is nil.
 func (r *Runner) modifyOffsets(ctx context.Context, config map[string]string, changes []Offset, verb string) (string, error) {
+	deletes := changes == nil || slices.ContainsFunc(changes, func(o Offset) bool { return o.Offset == nil })
 	err := r.withConnector(config, func(c connector) error {
 		if c.Report.Kind == plugins.Sink {
 			return r.modifySinkOffsets(ctx, c, changes)
@@ -111,6 +113,9 @@ func (r *Runner) modifyOffsets(ctx context.Context, config map[string]string, ch
 			return store.write(ctx, all, nil)
 		})
 	})
+	if err == nil && deletes {
+		err = r.forgetCoverage(ctx, config["name"])
+	}
 	if err != nil {
 		return "", err
 	}

@@ -46,6 +46,10 @@ type sink struct {
 	changed bool
 	// heard is when the consumer last returned something or was probed, by the runner's clock.
 	heard time.Time
+	// isCovered is set once the connector's coverage is known to be stored. evidenceDue is when to store it, or the
+	// copies of the group's offsets, again.
+	isCovered   bool
+	evidenceDue time.Time
 
 	assignment
 	// batch holds the records for the next Put. It is kept until a Put has accepted it.
@@ -72,7 +76,8 @@ type assignment struct {
 	writing     bool
 	alterations []alteration
 	// altered holds the records that are counted as altered and may be written again.
-	altered map[recordID]struct{}
+	altered    map[recordID]struct{}
+	tombstones tombstones
 	// outdated is set once a topic is known to have another id than in topicIDs.
 	outdated bool
 	// atOpen holds the group's offsets when the sink was opened, and never changes.
@@ -83,6 +88,8 @@ type assignment struct {
 	committed client.Offsets
 	// unplaced holds the partitions that have no offset in the group or from the sink, until their start is committed.
 	unplaced []client.TopicPartition
+	// copied is the number of offsets that were last copied to the connector's history.
+	copied int
 	// read covers what Put has accepted, and unput the batch that it has not accepted yet. Flush
 	// is given only read. unput is nil if there is no such batch.
 	read, unput client.Offsets
@@ -208,6 +215,7 @@ func (s *sink) step() error {
 	if err := s.checkGaps(polled); err != nil {
 		return err
 	}
+	s.storeEvidenceIfDue()
 	s.probe(paused || len(polled) > 0)
 	s.now = time.Now()
 	if s.opened != nil {
@@ -545,6 +553,7 @@ func (s *sink) closeSink(orderly bool) (err error) {
 	}
 	s.final = true
 	err = s.flush()
+	s.storeEvidence()
 	if connect.IsRetry(err) {
 		s.owner.log.Warn("the last flush failed; its records will be delivered again", "error", s.loggableCause(err))
 		return nil

@@ -83,7 +83,7 @@ func (s *sink) resumeRestored(p client.TopicPartition, last position) error {
 	return err
 }
 
-// commitKnownStarts commits where reading has begun in the unplaced partitions. Without an offset, a later task would
+// commitKnownStarts commits where reading has begun in the unplaced partitions. Without an offset, a later task could
 // take such a partition for that of a new connector, and not notice that its records were deleted meanwhile. It is
 // called between a poll and the use of its records.
 func (s *sink) commitKnownStarts() error {
@@ -111,6 +111,9 @@ func (s *sink) commitKnownStarts() error {
 	if len(starts) == 0 {
 		return nil
 	}
+	if err := s.checkUnplaced(starts); err != nil {
+		return err
+	}
 	previous := s.owner.watch.enter("the commit of offsets")
 	defer s.owner.watch.enter(previous)
 	starts, err := s.commitCurrent(s.ctx, starts)
@@ -135,16 +138,27 @@ func (s *sink) checkGaps(polled client.Offsets) error {
 	for p, abandoned := range s.recreations.TakeResets(polled) {
 		// A sink may seek to its last record, while the group's offset has passed the markers and dropped records after it.
 		reached := max(s.committed[p].Offset, s.read[p].Offset, s.seeks[p])
-		if _, committed := s.committed[p]; !committed && reached == 0 { // A new connector begins wherever the log does.
+		if _, committed := s.committed[p]; !committed && reached == 0 {
+			if err := s.checkWithoutOffset(p); err != nil {
+				return err
+			}
 			continue
 		}
 		gap, err := recreation.FindGap(s.owner.stopping, s.consumer, s.conn, p, max(abandoned, reached))
 		if err != nil {
 			return classify(err)
 		}
-		if err := gap.Pass(s, s.resetKey()); err != nil {
-			return errors.Join(err, s.closeSink(true))
+		if err := s.pass(gap); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+// pass returns nil if the task may go on after a gap, and otherwise closes the sink.
+func (s *sink) pass(gap recreation.Gap) error {
+	if err := gap.Pass(s, s.resetKey()); err != nil {
+		return errors.Join(err, s.closeSink(true))
 	}
 	return nil
 }

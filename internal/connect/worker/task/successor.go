@@ -79,8 +79,11 @@ func (r *Runner) NoteDeleted(ctx context.Context, config map[string]string) erro
 	return errors.Join(r.storeHistory(ctx, config["name"], deletedSubject(), facts), c.Close())
 }
 
-// ForgetDeleted removes what NoteDeleted has stored.
+// ForgetDeleted removes what NoteDeleted has stored, and what the deleted connector has covered.
 func (r *Runner) ForgetDeleted(ctx context.Context, name string) error {
+	if err := r.forgetCoverage(ctx, name); err != nil {
+		return err
+	}
 	return r.storeHistory(ctx, name, deletedSubject(), nil)
 }
 
