@@ -76,7 +76,7 @@ func (c *call) list([]string) error {
 // stateOf returns a state, and marks one that hides a lack of progress or records that were not delivered as they were.
 func stateOf(status herder.InstanceStatus) string {
 	for _, mark := range [][2]string{{task.StalledPrefix, "stalled"}, {task.RetryingPrefix, "retrying"}, {task.SkippedPrefix, "skipped records"},
-		{task.DroppedPrefix, "dropped records"}, {task.AlteredPrefix, "altered records"}} {
+		{task.DroppedPrefix, "dropped records"}, {task.GapPrefix, "possible gap"}, {task.AlteredPrefix, "altered records"}} {
 		if strings.Contains("\n"+status.Trace, "\n"+mark[0]) {
 			return string(status.State) + " (" + mark[1] + ")"
 		}

@@ -165,9 +165,14 @@ func (n *Incremental) ReportLateTable(id TableID) {
 	}
 }
 
-// noteDropped counts changes of a table that the server has not sent.
+// tableGap makes the worker count a gap, and no record.
+type tableGap struct{ error }
+
+func (tableGap) Gap() {}
+
+// noteDropped counts a time for which the server has not sent the changes of a table.
 func (n *Incremental) noteDropped(id TableID, predicate string) {
-	n.emitter.task.NoteDropped(&connect.Record{Topic: n.emitter.config.topic(id)}, fmt.Errorf("the table %s %s; %s", id, predicate, gapPage))
+	n.emitter.task.NoteDropped(&connect.Record{Topic: n.emitter.config.topic(id)}, tableGap{fmt.Errorf("the table %s %s; %s", id, predicate, gapPage)})
 }
 
 // FollowTable is FollowTables for one table that the log shows to have been created or renamed.

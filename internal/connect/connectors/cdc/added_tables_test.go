@@ -56,6 +56,11 @@ func TestTableThatIsNewToTheOffsetGetsASnapshot(t *testing.T) {
 		f = newFixture(t, f.offset(), c.setting)
 		f.emitter.config.NoData = c.noData
 		f.check(f.incremental.FollowTables([]CapturedTable{c.now}))
+		for _, d := range f.task.Dropped {
+			if _, isGap := d.Cause.(interface{ Gap() }); !isGap {
+				t.Errorf("%s: %v is counted as a record", c.name, d.Cause)
+			}
+		}
 		if len(f.task.Dropped) != c.gaps {
 			t.Errorf("%s: counted %v", c.name, f.task.Dropped)
 		}

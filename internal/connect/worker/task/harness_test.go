@@ -64,6 +64,8 @@ func newWorldOn(t *testing.T, broker []kafkatest.Option, exactlyOnce bool, prope
 		{Name: "test.Stamp", New: func() connect.Configurable { return &stamp{w: w} }},
 		{Name: "test.PlannedSourceConnector", New: func() connect.Configurable { return &plannedSource{w: w} }},
 		{Name: "test.Drop", New: func() connect.Configurable { return drop{} }},
+		{Name: "test.EventConverter", New: func() connect.Configurable { return &eventConverter{} }},
+		{Name: "test.KeepTombstones", New: func() connect.Configurable { return keepTombstones{} }},
 		{Name: "test.ExtractNewRecordState", New: func() connect.Configurable { return unwrap{} }},
 		{Name: "test.Odd", New: func() connect.Configurable { return odd{} }},
 	})

@@ -16,6 +16,8 @@ const (
 	skipped lossKind = iota
 	dropped
 	altered
+	// gap counts times at which a table may have had changes without events, and no records.
+	gap
 	lossKinds
 )
 
@@ -24,6 +26,7 @@ const (
 	SkippedPrefix = "skipped: "
 	DroppedPrefix = "dropped: "
 	AlteredPrefix = "altered: "
+	GapPrefix     = "gap: "
 )
 
 // losses counts a task's skipped, dropped and altered records for its status.
@@ -59,7 +62,7 @@ func (l *losses) text(now time.Time) string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var lines []string
-	for kind, prefix := range [lossKinds]string{skipped: SkippedPrefix, dropped: DroppedPrefix, altered: AlteredPrefix} {
+	for kind, prefix := range [lossKinds]string{skipped: SkippedPrefix, dropped: DroppedPrefix, altered: AlteredPrefix, gap: GapPrefix} {
 		k := &l.kinds[kind]
 		if k.count == 0 {
 			continue
@@ -70,7 +73,11 @@ func (l *losses) text(now time.Time) string {
 		if k.count >= 2*k.shown || (k.count > k.shown && now.Sub(k.shownAt) >= stallRefresh) {
 			k.shown = k.count
 			k.shownAt = now
-			k.line = fmt.Sprintf("%s%s since %s; last: %s", prefix, phrase.Counted(k.count, "record"), timestamp(k.first), phrase.Shorten(k.last, maxCause))
+			unit := "record"
+			if lossKind(kind) == gap {
+				unit = "time"
+			}
+			k.line = fmt.Sprintf("%s%s since %s; last: %s", prefix, phrase.Counted(k.count, unit), timestamp(k.first), phrase.Shorten(k.last, maxCause))
 		}
 		lines = append(lines, k.line)
 	}

@@ -19,7 +19,7 @@ const maxErrorLabel = 256
 const stalledHelp = "1 while the task makes no progress; its trace says why. Without a task, the connector cannot plan its tasks."
 
 type metrics struct {
-	records, filtered, failures, skipped, dropped, altered, deadLetters, retries, restarts, commits atomic.Int64
+	records, filtered, failures, skipped, dropped, altered, gaps, deadLetters, retries, restarts, commits atomic.Int64
 
 	mu     sync.Mutex
 	gauges map[string]float64
@@ -86,6 +86,7 @@ func (t *Task) collect(out chan<- prometheus.Metric) {
 		{"records_skipped", "Records that were skipped as bad, or that the connector dropped.", &m.skipped},
 		{"records_dropped", "Records that the connector left out although they were not bad.", &m.dropped},
 		{"records_altered", "Records of which a value was rounded, replaced or left out.", &m.altered},
+		{"gaps", "Times at which a captured table may have had changes without events.", &m.gaps},
 		{"dead_letters", "Records sent to the dead letter queue.", &m.deadLetters},
 		{"retries", "Calls of a connector, transform or converter that were repeated.", &m.retries},
 		{"restarts", "Automatic restarts after a failure.", &m.restarts},

@@ -173,9 +173,27 @@ func (a *attempt) Skip(ctx context.Context, record *connect.Record, cause error)
 	return nil
 }
 
+// gapError is the cause with which a built-in source reports a time for which its system has sent no changes of a table.
+// The source cannot tell whether there were any, so that is no count of records.
+type gapError interface {
+	error
+	Gap()
+}
+
+func (a *attempt) noteGap(cause error) {
+	message := a.secrets.hide(cause.Error())
+	a.owner.metrics.gaps.Add(1)
+	a.owner.losses.add(gap, message)
+	a.owner.log.Warn("changes may be missing", "reason", message)
+}
+
 // NoteDropped implements connect.Reporter. It logs each time that the number doubles.
 func (a *attempt) NoteDropped(record *connect.Record, cause error) {
 	record = orEmpty(record)
+	if _, isGap := errors.AsType[gapError](cause); isGap {
+		a.noteGap(cause)
+		return
+	}
 	m := &a.owner.metrics
 	m.failures.Add(1)
 	m.skipped.Add(1)

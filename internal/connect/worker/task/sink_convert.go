@@ -50,7 +50,7 @@ func (s *sink) take(records client.Records) error {
 	for partition, all := range records.Partitions() {
 		var kept int64
 		s.site.Topic = s.use(partition.Topic).name
-		for _, origin := range all {
+		for i, origin := range all {
 			if s.queue.IsSettledByEarlierOwner(origin) {
 				continue
 			}
@@ -59,9 +59,15 @@ func (s *sink) take(records client.Records) error {
 			keep := false
 			err := s.decode(record)
 			position := s.positionOf(record)
+			mayPrecedeTombstone := i+1 == len(all) || all[i+1].Value == nil
+			deletes := err == nil && mayPrecedeTombstone && isDelete(record.Value)
 			if err == nil {
 				s.clearPlaceholders(record)
 				keep, err = s.transform(s.ctx, record)
+			}
+			s.tombstones.follow(origin)
+			if keep && deletes {
+				s.tombstones.expect(origin)
 			}
 			if keep {
 				kept++

@@ -148,7 +148,7 @@ func list(r *backend.Request) (any, error) {
 			if strings.HasPrefix(task.Trace, stalledPrefix) {
 				row.Stalled++
 			}
-			if hasLine(task.Trace, "skipped: ") || hasLine(task.Trace, "dropped: ") {
+			if hasLine(task.Trace, "skipped: ") || hasLine(task.Trace, "dropped: ") || hasLine(task.Trace, "gap: ") {
 				row.Skipping++
 			}
 			if hasLine(task.Trace, "altered: ") {
