@@ -21,6 +21,7 @@
 //   - After a fault of the server, Java skips the batch if errors are tolerated. This sink repeats it.
 //   - Java skips the records after a refused one in an ordered batch. This sink writes them.
 //   - Java groups unordered updates and deletes by kind. This sink keeps their order.
+//   - A repeated record gets a new ObjectId in Java, and the same one here.
 //   - A repeated insert is an error in Java, and succeeds here.
 //   - An empty filter or _id changes an unrelated document in Java, and makes a bad record here.
 //   - An explicit null in a field with a default becomes the default in Java, and stays null here.
@@ -40,6 +41,7 @@
 //	convert.go       from keys and values to documents
 //	draft.go         the state of one record
 //	id.go            id strategies
+//	object_id.go     generated ids, which a repeated record gets again
 //	processor.go     post processors
 //	projection.go    allow lists and block lists
 //	rename.go        renaming fields

@@ -12,6 +12,7 @@ type draft struct {
 	converter
 	record *connect.Record
 	now    time.Time
+	ids    objectIDs
 	// value is nil for a tombstone.
 	value document
 
@@ -21,6 +22,8 @@ type draft struct {
 	keyConverted bool
 	// idSource is the strategy that has set the value's _id, or "".
 	idSource string
+	// hasObjectID is set once the record's ObjectId has been generated.
+	hasObjectID bool
 
 	// path is the dotted path of the field that a post processor is looking at.
 	path       []byte
@@ -38,6 +41,7 @@ func (d *draft) reset(r *connect.Record) (err error) {
 	d.record = r
 	d.keyConverted = false
 	d.idSource = ""
+	d.hasObjectID = false
 	d.ambiguousPath = ""
 	d.replayable = false
 	d.ignoredText = false

@@ -89,12 +89,6 @@ func (p *plan) idFrom(d *draft, source document) (value, error) {
 	return id, nil
 }
 
-func (d *draft) newObjectID() value {
-	start := len(d.buf)
-	d.buf = bsoncore.AppendObjectID(d.buf, bson.NewObjectIDFromTimestamp(d.now))
-	return d.since(start, bsoncore.TypeObjectID)
-}
-
 // coordinates returns the topic, the partition and the offset as one string.
 func (d *draft) coordinates(separator byte) value {
 	partition := d.record.Origin.Partition

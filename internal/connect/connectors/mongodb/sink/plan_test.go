@@ -59,7 +59,7 @@ func render(t testing.TB, mode extjson.Mode, d document) string {
 // translated returns the statements of a record, "nothing" or "rejected".
 func translated(t testing.TB, p *plan, mode extjson.Mode, r connect.Record) string {
 	t.Helper()
-	d := draft{now: time.Unix(1_800_000_000, 0)}
+	d := draft{now: time.Unix(1_800_000_000, 0), ids: objectIDs{task: namedTask{}}}
 	n, err := p.translate(&d, &r)
 	if _, skipped := errors.AsType[skippedEvent](err); skipped || (err == nil && len(d.statements) == 0) {
 		return "nothing"
@@ -212,7 +212,7 @@ func TestTranslationDoesNotAllocate(t *testing.T) {
 		p := newPlan(t)
 		r := sinktest.Case{Values: c.Values, Records: c.Records[1:2]}.Converted(t)[0]
 		r.Value = connect.MapValue(nil, []connect.Value{connect.StringValue("inner"), r.Value})
-		var d draft
+		d := draft{ids: objectIDs{task: namedTask{}}}
 		allocations := testing.AllocsPerRun(10, func() {
 			_, err := p.translate(&d, &r)
 			must(t, err)
@@ -235,7 +235,7 @@ func FuzzBSONValue(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		r := connectortest.Record("t", 0, 0, connect.StringValue(`{id:"1",k:1}`), connect.BytesValue(b))
-		var d draft
+		d := draft{ids: objectIDs{task: namedTask{}}}
 		for _, p := range plans {
 			if _, err := p.translate(&d, &r); err != nil {
 				continue
@@ -265,7 +265,7 @@ func TestDamagedBSONIsRejectedOrReadable(t *testing.T) {
 	cases := sinktest.Cases()
 	whole := cases[slices.IndexFunc(cases, func(c sinktest.Case) bool { return c.Values == sinktest.BSON })].Bytes(t)[0][1]
 	p := newPlan(t, setChain+"NullFieldValueRemover")
-	var d draft
+	d := draft{ids: objectIDs{task: namedTask{}}}
 	for at := range whole {
 		for _, b := range []byte{0, 1, 3, 5, 15, 0x7f, 0xff, whole[at] + 1, whole[at] - 1} {
 			damaged := slices.Clone(whole)

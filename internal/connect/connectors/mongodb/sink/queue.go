@@ -46,6 +46,8 @@ type entry struct {
 	replayable bool
 	// adds is set for a statement that can only add a document: an insert, or a write with a generated id.
 	adds bool
+	// isOwnInsert is set for an insert with the record's ObjectId, which no other record has.
+	isOwnInsert bool
 	// record is a position in queue.records.
 	record     int
 	start, end int // in queue.bodies
@@ -77,8 +79,9 @@ func (q *queue) add(d *draft, t *topic, n namespace) {
 		start := len(q.bodies)
 		q.bodies = append(q.bodies, s.body...)
 		q.entries = append(q.entries, entry{verb: s.verb, topic: t, namespace: n, replayable: d.replayable,
-			adds:   s.verb == insertVerb || d.idSource == objectID || d.idSource == randomUUID || d.idSource == kafkaMetadataID,
-			record: position, start: start, end: len(q.bodies)})
+			adds:        s.verb == insertVerb || d.idSource == objectID || d.idSource == randomUUID || d.idSource == kafkaMetadataID,
+			isOwnInsert: s.verb == insertVerb && d.hasObjectID,
+			record:      position, start: start, end: len(q.bodies)})
 	}
 }
 

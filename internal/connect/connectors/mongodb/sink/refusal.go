@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"go.mongodb.org/mongo-driver/v2/mongo"
@@ -72,6 +73,10 @@ func (s *sink) judge(ctx context.Context, q *queue, e *entry, failure mongo.Writ
 	blamed := blameFor(failure.Code)
 	if blamed == onServer {
 		return nil, serverFault(e.namespace, failure)
+	}
+	// The stored document may differ, as by the time at which a transform ran.
+	if e.isOwnInsert && failure.Code == duplicateKey && strings.Contains(failure.Message, " index: _id_ ") {
+		return nil, nil
 	}
 	if e.verb == insertVerb && failure.Code == duplicateKey {
 		if stored, err := s.isStored(ctx, e.namespace, q.body(e)); stored || err != nil {

@@ -54,6 +54,7 @@ type topic struct {
 
 func newSink(c *connector, task connect.SinkTask, to server) *sink {
 	s := &sink{connector: c, task: task, server: to, now: time.Now, plans: map[string]*plan{}, window: maxWindow}
+	s.draft.ids.task = task
 	for tolerance := range s.targets {
 		s.targets[tolerance] = connect.Target{Write: s.write, Key: s.documentKey, Report: s.report, Tolerance: connect.Tolerance(tolerance)}
 	}
