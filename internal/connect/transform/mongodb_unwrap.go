@@ -24,8 +24,6 @@ type newDocumentState struct {
 	flattens      bool
 	flattener     flatten
 	rewriteWithID bool
-	// log is nil outside of a task.
-	log *slog.Logger
 	// Each warning is logged once.
 	warnedRemovals, warnedPartial, warnedAbsent bool
 
@@ -36,9 +34,6 @@ type newDocumentState struct {
 	key, doc, updated members
 }
 
-// SetLog receives the log of the task, before the first record.
-func (t *newDocumentState) SetLog(log *slog.Logger) { t.log = log }
-
 func (t *newDocumentState) Define(k *connect.Keys) {
 	var sanitize, operationHeader bool
 	var sourceFields []string
@@ -47,6 +42,7 @@ func (t *newDocumentState) Define(k *connect.Keys) {
 	k.String(&t.flattener.delimiter, "flatten.struct.delimiter", "_", "Text between the names of the levels.").Importance("LOW")
 	k.String(&t.converter.adjustment, "field.name.adjustment.mode", "none", "How characters that Avro forbids are replaced in the names of fields and schemas.").OneOf("none", "avro", "avro_unicode")
 	defineEarlier := t.defineDeletes(k)
+	t.truncations.Define(k)
 	k.Bool(&t.rewriteWithID, "delete.tombstone.handling.mode.rewrite-with-id", false, "Whether a rewritten delete gets the field _id from its key.").Importance("LOW")
 	t.defineAdded(k)
 	k.NoEffect("Debezium reads it only in ExtractNewRecordState", "route.by.field", "drop.fields.", "replace.null.with.default")
@@ -82,6 +78,9 @@ func (t *newDocumentState) addSourceField(name string) {
 }
 
 func (t *newDocumentState) Apply(ctx context.Context, r *connect.Record) (bool, error) {
+	if isEnvelope(r.Value) && isTruncation(r.Value) {
+		return false, t.dropTruncation(ctx, r.Topic)
+	}
 	keyed := !r.Key.IsNull() && codec.HasShortName(r.Key.Schema(), "Key")
 	if !keyed || (!r.Value.IsNull() && !isEnvelope(r.Value)) {
 		return true, nil

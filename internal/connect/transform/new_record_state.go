@@ -38,7 +38,7 @@ func typedField(v connect.Value, name string, t connect.Type) (connect.Value, er
 }
 
 // unwrapper is what ExtractNewRecordState and ExtractNewDocumentState share: the handling of
-// deletes, and the fields of the event that they add.
+// deletes and truncations, and the fields of the event that they add.
 type unwrapper struct {
 	builder
 	// earlierDefaults is set for a transform's first name, under which it drops deletes by default.
@@ -50,16 +50,16 @@ type unwrapper struct {
 	keepTombstones            bool
 	addedFields, addedHeaders []eventReference
 	plans                     connect.SchemaCache[*eventPlan]
+	truncations               truncation.Mode
+	// log is nil outside of a task.
+	log *slog.Logger
 }
 
 // newRecordState is ExtractNewRecordState, which replaces a change event with its row.
 type newRecordState struct {
 	unwrapper
-	// log is nil outside of a task.
-	log         *slog.Logger
-	routeBy     string
-	truncations truncation.Mode
-	marker      insertField // adds __deleted
+	routeBy string
+	marker  insertField // adds __deleted
 
 	dropHeader                  string
 	dropFromKey, dropIfOptional bool
@@ -84,7 +84,7 @@ type eventPlan struct {
 }
 
 // SetLog receives the log of the task, before the first record.
-func (t *newRecordState) SetLog(log *slog.Logger) { t.log = log }
+func (t *unwrapper) SetLog(log *slog.Logger) { t.log = log }
 
 func (t *newRecordState) Define(k *connect.Keys) {
 	defineEarlier := t.defineDeletes(k)
@@ -288,7 +288,7 @@ func (t *newRecordState) Apply(ctx context.Context, r *connect.Record) (bool, er
 const droppedTruncation = "dropping the event of a truncation, which has no row; empty the table's copies by hand"
 
 // dropTruncation needs the user's decision, because no sink would learn of the event. One who drops deletes has taken it.
-func (t *newRecordState) dropTruncation(ctx context.Context, topic string) error {
+func (t *unwrapper) dropTruncation(ctx context.Context, topic string) error {
 	if t.deletes != "drop" || t.dropsUnasked {
 		if err := t.truncations.Check(); err != nil {
 			return err

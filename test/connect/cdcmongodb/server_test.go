@@ -131,7 +131,11 @@ func testDroppedCollections(d deployment) {
 				must(d.t, k.open())
 			}
 			k.await("c3")
-			k.expect("r0 c2 c3")
+			if pipeline == "" {
+				k.expect("r0 c2 t c3")
+			} else {
+				k.expect("r0 c2 c3")
+			}
 			if log := k.log.String(); pipeline == "" && (!strings.Contains(log, "renamed to a captured name") || !strings.Contains(log, "has been dropped")) {
 				d.t.Errorf("%v: the log lacks a warning:\n%s", scope, log)
 			}

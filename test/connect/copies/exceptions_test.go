@@ -90,6 +90,7 @@ var exceptions = []*exception{
 	{row: "A dropped collection", features: "truncations", pairs: "stream-mongodb/.*", stops: "documentKey._id: it is missing", stopsSource: true},
 
 	{row: "A truncation", features: "truncations", pairs: captured + "/.*/(jdbc-.*|clickhouse|iceberg|mongodb|opensearch)", stops: "truncate.handling.mode"},
+	{row: "A dropped collection", features: "truncations", pairs: "mongodb/.*", stops: "truncate.handling.mode"},
 	{row: "A tombstone", features: "deletes", pairs: "stream-mongodb/.*/clickhouse", stops: "behavior.on.null.values"},
 	{row: "An array or a nested document", features: "numbers null_array null_element", pairs: "(postgresql|" + documents + ")/.*-mariadb", stops: "no column type for ARRAY"},
 	{row: "An array or a nested document", features: "nested_document", pairs: ".*/" + jdbc, stops: "no column type for STRUCT"},
@@ -104,7 +105,6 @@ var exceptions = []*exception{
 	{row: "An added `NOT NULL` column", features: "added_with_default", pairs: polled + "/json/" + jdbc, stops: "the field is required and has no default"},
 
 	{row: "Removed rows", features: "deletes changed_keys truncations", pairs: "poll-.*", explains: becomes(noRow, oneRow)},
-	{row: "A dropped collection", features: "truncations", pairs: "mongodb/.*", explains: becomes(noRow, oneRow)},
 	{row: "A removed field", features: "removed_field", pairs: ".*/" + jdbc, explains: becomes(nullText, `"kept"`)},
 	{row: "An added column with a default", features: "added_with_default", pairs: ".*/(clickhouse|iceberg|mongodb|opensearch)|" + polled + "/(avro|protobuf)/.*",
 		explains: becomes("7", nullText)},
@@ -113,7 +113,6 @@ var exceptions = []*exception{
 	{row: "A zero date", features: "zero_date", pairs: captured + "/.*", explains: becomes("0000-00-00", nullText)},
 	{row: "An infinite timestamp", features: "endless_time", pairs: "postgresql/.*/(iceberg|mongodb|opensearch)", explains: isGreatestTime},
 	{row: "Months in an `interval`", features: "period", pairs: "postgresql/.*", explains: becomes("1 mon", "730h30m0s")},
-	{row: "A crash of the worker", features: "kills", pairs: "append-.*/mongodb", explains: becomes(oneRow, severalRows)},
 }
 
 func TestExceptionsAreTheRowsOfTheManual(t *testing.T) {

@@ -27,7 +27,7 @@ func (c *Config) DefineDocuments(k *connect.Keys) {
 	defaults := defineEventDefaults(k)
 	k.Int(&c.BatchSize, "max.batch.size", 2048, "Most changes between two offsets. With exactly-once and transaction.boundary=poll, it bounds a Kafka transaction.").Min(1)
 	k.Bool(&c.tombstones, "tombstones.on.delete", true, "Whether a tombstone follows each delete event.")
-	k.List(&c.skipped, "skipped.operations", "t", "Operations that produce no event: c (insert), u (update, replace), d (delete). There are no truncate events (t). As in Debezium, r skips nothing; see snapshot.mode.").OneOf("c", "u", "d", "t", "r", "none")
+	k.List(&c.skipped, "skipped.operations", "none", "Operations that produce no event: c (insert), u (update, replace), d (delete), t (a collection is dropped or renamed). As in Debezium, r skips nothing; see snapshot.mode.").OneOf("c", "u", "d", "t", "r", "none")
 	k.Bool(&c.transactions, "provide.transaction.metadata", false, "Whether to number the events of each transaction and to write BEGIN and END events.")
 	k.Bool(&c.headers, "extended.headers.enabled", true, "Whether change events have the __debezium.context headers.")
 	k.String(&c.schemaNames, "schema.name.adjustment.mode", defaults.schemaNames, "How to replace characters that Avro forbids in schema names.").OneOf("none", "avro", "avro_unicode")

@@ -77,7 +77,7 @@ func (v *events) read(b connect.Batch, c *collection, document []byte, marker st
 	return v.add(b, c, key, connect.StructValue(c.envelope, fields))
 }
 
-// change emits an insert, an update, or a delete with its tombstone.
+// change emits an insert, an update, a delete with its tombstone, or a truncation.
 func (v *events) change(b connect.Batch, c *collection, from *change) error {
 	if err := v.checkIgnored(c, from); err != nil {
 		return err
@@ -93,7 +93,7 @@ func (v *events) change(b connect.Batch, c *collection, from *change) error {
 	if err := v.enterTransaction(b, from); err != nil {
 		return err
 	}
-	op := from.op()
+	op := cmp.Or(from.op(), "t")
 	fields[sourceField] = v.emitter.SourceValue(&v.scratch, "")
 	fields[opField] = connect.StringValue(op)
 	fields[timeField] = connect.Int64Value(time.Now().UnixMilli())

@@ -125,7 +125,7 @@ func (s *source) handle(b connect.Batch, event []byte) error {
 	s.position.cover(from.clusterTime)
 	op := from.op()
 	if op == "" {
-		return s.noteCollectionEvent(from)
+		return s.handleCollectionEvent(b, from)
 	}
 	c, err := s.events.byNamespace(from.namespace)
 	if c == nil {
@@ -166,16 +166,15 @@ func (s *source) noteMissingImage(c *collection, from *change) {
 		"enable changeStreamPreAndPostImages on the collection, and check that images do not expire too early")
 }
 
-// noteCollectionEvent warns of documents that appear or disappear without events.
-func (s *source) noteCollectionEvent(from *change) error {
+// handleCollectionEvent deals with documents that appear or disappear without events of their own.
+func (s *source) handleCollectionEvent(b connect.Batch, from *change) error {
 	operation := string(from.operation)
 	if operation != "drop" && operation != "rename" {
 		return nil
 	}
 	old, err := s.events.byNamespace(from.namespace)
 	if old != nil {
-		s.incremental.DiscardWindow()
-		s.log.Warn("a captured collection has been dropped or renamed; its topic gets no delete events for its documents", "collection", old.name, "operation", operation)
+		err = s.truncate(b, old, from)
 	}
 	if err != nil || from.destination == nil {
 		return err
@@ -186,6 +185,17 @@ func (s *source) noteCollectionEvent(from *change) error {
 		s.log.Warn("a collection has been renamed to a captured name; its documents reach that topic only through a snapshot by signal", "collection", renamed.name)
 	}
 	return err
+}
+
+// truncate emits a truncation for a collection that has been dropped or renamed, so that no copy keeps its documents
+// without a decision.
+func (s *source) truncate(b connect.Batch, c *collection, from *change) error {
+	s.incremental.DiscardWindow()
+	s.log.Warn("a captured collection has been dropped or renamed; its topic gets no delete events for its documents", "collection", c.name, "operation", string(from.operation))
+	if s.config.Skips("t") {
+		return nil
+	}
+	return s.events.change(b, c, from)
 }
 
 // receiveSignal takes the fields type and data by their names or else, as Debezium does, the last two of three.
