@@ -2,7 +2,6 @@ package convert
 
 import (
 	"barnabas/connect"
-	"barnabas/internal/connect/convert/unavailable"
 	"barnabas/internal/formats/schemas"
 	"barnabas/serde"
 )
@@ -76,9 +75,6 @@ func (c *converter) AppendHeader(dst []byte, _, _ string, v connect.Value) ([]by
 }
 
 func (c *converter) Decode(at *serde.Site, b []byte) (connect.Value, error) {
-	if f, ok := c.format.(*jsonFormat); ok && f.verbatim != nil && at != nil && b != nil && unavailable.CauseOf(at.Headers) != "" {
-		return f.decoder.Decode(b) // the worker looks into this value
-	}
 	return c.decodePart(partOf(at), b)
 }
 

@@ -213,9 +213,9 @@ func (c *capture) passSupersededValues() {
 	testwait.NoError(c.T, "equal tables after superseded values", c.differences)
 }
 
-// recoverFromPlaceholder follows the page's section on large values, with an update whose column has another type when it is read.
+// recoverFromPlaceholder follows the page's section on large values, with an update that has the placeholder as Debezium would send it.
 func (c *capture) recoverFromPlaceholder() {
-	c.query("BEGIN; UPDATE customers SET name = 'b' WHERE id = -4; ALTER TABLE customers ALTER notes TYPE varchar; COMMIT")
+	c.query("BEGIN; UPDATE customers SET notes = '__debezium_unavailable_value' WHERE id = -4; UPDATE customers SET name = 'b', notes = 'real' WHERE id = -4; COMMIT")
 	if state := c.AwaitTrace(c.sink["name"], "postgresql-to-clickhouse#large-values"); state != "FAILED" {
 		c.Fatalf("the task is %s", state)
 	}

@@ -36,7 +36,8 @@ func TestRereadKeepsToTheRowFilter(t *testing.T) {
 
 func TestRereadOfANullInventsNoValue(t *testing.T) {
 	t.Parallel()
-	k := run(t, server(t), largeValues+"alter table only t alter s set not null", "table.include.list=public.t", "post.processors=p", "p.type="+reselectClass)
+	k := run(t, server(t), largeValues+"alter table only t alter s set not null", "table.include.list=public.t", "post.processors=p", "p.type="+reselectClass,
+		"unavailable.value.placeholder=__debezium_unavailable_value")
 	k.untilStreaming()
 	k.sql("update only t set n = 1")
 	k.untilRecords(2)

@@ -7,6 +7,9 @@ import (
 	"testing"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/connectors/cdc/postgres"
+	"barnabas/internal/connect/connectors/connectortest"
+	"barnabas/internal/connect/transform"
 )
 
 // largeValues has a row whose values are all stored out of line, and a child table with the same key.
@@ -114,38 +117,48 @@ func TestLargeValuesFollowKeysThatAreReused(t *testing.T) {
 	}
 }
 
-func TestValueThatCannotBeReadIsMarkedForSinks(t *testing.T) {
+const (
+	largeText   = "create table t (id int primary key, n int, s text); alter table t alter s set storage external; insert into t values (1, 0, repeat('s', 3000));"
+	smallUpdate = "update t set n = 1;"
+)
+
+func TestNoEventHasAPlaceholderByDefault(t *testing.T) {
 	t.Parallel()
 	db := server(t)
-	const (
-		table  = "create table t (id int primary key, n int, s text); alter table t alter s set storage external; insert into t values (1, 0, repeat('s', 3000));"
-		update = "update t set n = 1;"
-	)
-	for _, c := range []struct{ name, change, want, setting string }{
+	const update = smallUpdate
+	for _, c := range []struct{ name, before, change, want, setting string }{
 		{name: "row is there", change: update, want: "u sss"},
-		{name: "delete", change: update + "delete from t", want: "u __d superseded; d NUL"},
-		{name: "new key", change: update + "update t set id = 2", want: "u __d superseded; d NUL; c sss"},
-		{name: "new key and delete", change: "update t set id = 2; delete from t", want: "d NUL; c NUL; d NUL"},
-		{name: "null", change: update + "update t set s = null", want: "u __d superseded; u NUL"},
-		{name: "new type", change: update + "alter table t alter s type varchar", want: "u __d unreadable"},
-		{name: "renamed column", change: update + "alter table t rename s to z", want: "u __d unreadable"},
-		{name: "swap", change: update + swapT, want: "u __d unreadable"},
-		{name: "new key and swap", change: "update t set id = 2;" + swapT, want: "d NUL; c __d unreadable"},
-		{name: "skipped delete", change: update + "delete from t", want: "u __d unreadable", setting: "skipped.operations=d"},
-		{name: "skipped update", change: "update t set id = 2; update t set s = null", want: "d NUL; c __d unreadable", setting: "skipped.operations=u"},
-		{name: "chosen placeholder", change: "update t set id = 2; delete from t", want: "d NUL; c own; d NUL", setting: "unavailable.value.placeholder=own"},
+		{name: "delete", change: update + "delete from t", want: "u NULL without s; d NULL"},
+		{name: "required text", before: "alter table t alter s set not null", change: update + "delete from t", want: "u  without s; d NULL"},
+		{name: "required JSON", before: "alter table t alter s type json using to_json(repeat('s', 999999)), alter s set not null", change: update + "delete from t",
+			want: "u {} without s; d NULL"},
+		{name: "new key", change: update + "update t set id = 2", want: "u NULL without s; d NULL; c sss"},
+		{name: "new key and delete", change: "update t set id = 2; delete from t", want: "d NULL; c NULL without s; d NULL"},
+		{name: "null", change: update + "update t set s = null", want: "u NULL without s; u NULL"},
+		{name: "new type", change: update + "alter table t alter s type varchar", want: "u sss"},
+		{name: "renamed column", change: update + "alter table t rename s to z", want: "u sss"},
+		{name: "renamed key", change: update + "alter table t rename id to k", want: "u sss"},
+		{name: "renamed table", change: update + "alter table t rename to u; create table t (like u)", want: "u sss"},
+		{name: "dropped column", change: update + "alter table t drop s", want: "u NULL without s"},
+		{name: "dropped table", change: update + "drop table t", want: "u NULL without s"},
+		{name: "swap", change: update + swapT, want: "u sss"},
+		{name: "new key and swap", change: "update t set id = 2;" + swapT, want: "d NULL; c sss"},
+		{name: "full root", before: `alter table t rename to part; create table t (like part including all) partition by list (id);
+			alter table t attach partition part default; alter table t replica identity full`, change: update, want: "u sss"},
+		{name: "skipped update", change: "update t set id = 2; update t set s = null", want: "d NULL; c NULL without s", setting: "skipped.operations=u"},
+		{name: "chosen placeholder", change: "update t set id = 2; delete from t", want: "d NULL; c own; d NULL", setting: "unavailable.value.placeholder=own"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			k := run(t, db, table, onlyT, noTombstones, "snapshot.mode=no_data", cmp.Or(c.setting, onlyT))
+			k := run(t, db, largeText+c.before, onlyT, noTombstones, "snapshot.mode=no_data", cmp.Or(c.setting, onlyT))
 			k.untilStreaming()
 			k.sql("%s", c.change)
 			k.untilRecords(strings.Count(c.want, ";") + 1)
 			var events []string
 			for _, r := range k.Records {
-				event := field(r.Value, "op").Text() + " " + show(field(r.Value, "after", "s"))[:3]
+				event := field(r.Value, "op").Text() + " " + strings.Replace(show(field(r.Value, "after", "s")), strings.Repeat("s", 3000), "sss", 1)
 				for _, h := range r.Headers {
 					if h.Key == "__barnabas.unavailable" {
-						event += " " + h.Value.Text()
+						event += " without " + h.Value.Text()
 					}
 				}
 				events = append(events, event)
@@ -155,4 +168,56 @@ func TestValueThatCannotBeReadIsMarkedForSinks(t *testing.T) {
 			}
 		})
 	}
+	t.Run("types without a placeholder", func(t *testing.T) {
+		k := run(t, db, largeValues, onlyT, "column.truncate.to.5.chars=public.t.cut")
+		k.untilStreaming()
+		k.sql("update only t set n = 1; delete from only t")
+		k.untilRecords(2)
+		if got := compareLarge(k.Records[1], k.Records[0]); got != "null other null null null" {
+			t.Error(got)
+		}
+	})
+}
+
+func TestUpdateThatWouldEraseALargeValueStopsTheTask(t *testing.T) {
+	t.Parallel()
+	db := server(t)
+	if _, err := db.SQL(db.Name, "create user reader replication password 'reader-password'"); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct{ name, change, setting, cause string }{
+		{name: "no privilege", change: "revoke select on t from reader", cause: "permission denied"},
+		{name: "hidden row", change: "alter table t enable row level security", cause: "row-level security"},
+		{name: "dropped key", change: "alter table t drop id", cause: "no key"},
+		{name: "skipped delete", change: "delete from t", setting: "skipped.operations=d", cause: "skipped.operations"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			k := run(t, db, largeText+"create publication dbz_publication for table t; grant select on t to reader",
+				"database.user=reader", "database.password=reader-password", "snapshot.mode=no_data", cmp.Or(c.setting, onlyT))
+			k.untilStreaming()
+			k.Commit()
+			k.sql("%s", smallUpdate+c.change)
+			err := k.PollUntil(t.Context(), k.source, func() bool { return len(k.Records) > 0 })
+			if !connect.IsFatal(err) || !strings.Contains(err.Error(), c.cause) || !strings.Contains(err.Error(), "set unavailable.value.placeholder") {
+				t.Fatalf("got %s and %v", summaries(k.Records), err)
+			}
+			k.restartWith("unavailable.value.placeholder=own")
+			k.expect("t u 1 1 own")
+		})
+	}
+}
+
+func TestUpdateThatTransformsDropNeedsNoLargeValue(t *testing.T) {
+	t.Parallel()
+	db := server(t)
+	k := newTask(t, db, newDatabase(t, db, largeText, "snapshot.mode=no_data", "skipped.operations=d"))
+	var err error
+	k.source, err = k.Open(t.Context(), transformed{
+		SourceConnector: connectortest.New[connect.SourceConnector](t, postgres.Plugins(), "PostgresConnector", k.config),
+		transform:       connectortest.New[connect.Transform](t, transform.Plugins(), "EventRouter", nil),
+	})
+	check(t, err)
+	k.untilStreaming()
+	k.sql(smallUpdate + "delete from t; insert into t values (2)")
+	k.untilLast("t c 2 NULL NULL")
 }

@@ -161,7 +161,7 @@ func (c *Config) defineEvents(k *connect.Keys, d Dialect) {
 		OneOf("adaptive", "adaptive_time_microseconds", "connect", "isostring", "microseconds", "nanoseconds")
 	k.String(&c.BinaryMode, "binary.handling.mode", "bytes", "How binary values are represented.").OneOf("bytes", "base64", "base64-url-safe", "hex")
 	placeholder := k.String(&c.Placeholder, "unavailable.value.placeholder", "__debezium_unavailable_value", "Stands for an unchanged value that the log does not contain. "+
-		"Unless this key is set, such a value is read from the table, and the placeholder appears only if that is impossible. After hex: it is hexadecimal.")
+		"Unless this key is set, such a value is read from the table, and no event has the placeholder. After hex: it is hexadecimal.")
 	c.SendsPlaceholder = isSet(k, "unavailable.value.placeholder") || (IsVersion1(k) && isSet(k, "toasted.value.placeholder"))
 	formerly(k, placeholder, "unavailable.value.placeholder", "toasted.value.placeholder")
 	k.Bool(&c.Comments, "include.schema.comments", false, "Whether the comment of a column becomes the description of its field.")

@@ -24,6 +24,7 @@
 //	uncommitted.go  the commits that keep the actions of foreign keys in order without transactions
 //	foreign_keys.go the foreign keys that have actions
 //	altered.go      values that are replaced, and their count
+//	stand_ins.go    events that lack an unchanged value
 //	unsent.go       dropped changes, and the columns that events need
 //	reselect.go     ReselectColumnsPostProcessor
 //	transaction.go  transaction metadata

@@ -9,7 +9,6 @@ import (
 	"uuid"
 
 	"barnabas/connect"
-	"barnabas/internal/connect/convert/unavailable"
 )
 
 // Version is the release of Debezium whose event format the connectors write. It is the value of source.version.
@@ -54,8 +53,8 @@ type Emitter struct {
 	// SharesPosition is set by the connector for a change whose position may not order it after the others since
 	// StartPosition. Such changes must also be emitted while Replaying, so that they are counted; see RepeatHeader.
 	SharesPosition bool
-	// Unavailable is set by the connector for a change that has placeholders although the user has chosen none, and is otherwise "".
-	Unavailable unavailable.Cause
+	// StandIns is set by the connector for each change.
+	StandIns StandIns
 	// Rows is set by the connector before it emits changes. It is used only with post.processors.
 	Rows RowReader
 	// Stream is set along with Rows. It is used only without transactions.
@@ -214,8 +213,10 @@ func (e *Emitter) emit(b connect.Batch, t *Table, ev *event) error {
 	if ev.headers == nil {
 		ev.headers = e.ContextHeaders()
 	}
-	if e.Unavailable != "" && (ev.op == "c" || ev.op == "u") {
-		e.markUnavailable(ev)
+	if len(e.StandIns.Columns) > 0 && (ev.op == "c" || ev.op == "u") {
+		if err := e.markStandIns(t, ev); err != nil {
+			return err
+		}
 	}
 	headers := ev.headers
 	changesKey := ev.op != "r" && !ev.key.IsNull()
@@ -227,16 +228,6 @@ func (e *Emitter) emit(b connect.Batch, t *Table, ev *event) error {
 		err = e.Add(b, connect.Record{Topic: t.topic, Key: ev.key, Headers: ev.headers})
 	}
 	return err
-}
-
-// markUnavailable keeps sinks from storing the placeholders of an event. A new row has no value that a sink could keep.
-func (e *Emitter) markUnavailable(ev *event) {
-	if ev.op == "c" && e.Unavailable == unavailable.Superseded {
-		ev.after, _ = unavailable.Clear(ev.after)
-		return
-	}
-	cause := connect.StringValue(string(e.Unavailable)).As(connect.Primitive(connect.String, false))
-	ev.headers = append(slices.Clip(ev.headers), connect.Header{Key: unavailable.Header, Value: cause})
 }
 
 func (e *Emitter) read(b connect.Batch, t *Table, row []connect.Value, source *Source, marker string) error {

@@ -247,8 +247,3 @@ func (w *rowWriter) mayBeFiller(column string, v connect.Value) bool {
 	}
 	return v.IsNull() || (v.Type() == connect.String && v.Text() == "") || (v.Type() <= connect.Int64 && v.Int() == 0)
 }
-
-// HandlesPlaceholder tells the worker whether the sink refuses an update that would replace a current value.
-func (c *connector) HandlesPlaceholder(_ string, cause unavailable.Cause) bool {
-	return c.debezium && cause == unavailable.Unreadable
-}

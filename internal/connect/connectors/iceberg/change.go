@@ -175,8 +175,3 @@ func mayBeFiller(v connect.Value) bool {
 	}
 	return true
 }
-
-// HandlesPlaceholder tells the worker whether the sink refuses an upsert that would replace a current value.
-func (c *connector) HandlesPlaceholder(_ string, cause unavailable.Cause) bool {
-	return c.upsert && cause == unavailable.Unreadable
-}

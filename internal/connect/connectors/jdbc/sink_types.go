@@ -190,9 +190,3 @@ func (c *sinkConnector) converts(values dialect.Class) bool {
 func (c *sinkConnector) newEncoder(d dialect.Dialect) dialect.Encoder {
 	return dialect.Encoder{Dialect: d, Zone: c.calendar.Zone, InUTC: c.debezium != nil, UntypedText: c.db.UntypedText}
 }
-
-// HandlesPlaceholder tells the worker whether the placeholder leaves a column as it is.
-func (c *sinkConnector) HandlesPlaceholder(string, unavailable.Cause) bool {
-	updates := c.insertMode == "upsert" || c.insertMode == "update"
-	return updates && c.pkMode != "kafka" && c.placeholder == unavailable.Default
-}

@@ -62,7 +62,6 @@
 //	sink_tombstones.go  tombstones that only repeat a delete, and are no loss
 //	changes.go         warnings about data that converters and transforms alter
 //	sink_convert.go    from the consumer's records to a sink's
-//	sink_unavailable.go  placeholders for values that capture could not read
 //	sink_recreated.go  topics that are deleted and created again under a sink
 //	sink_restored.go   the origin of a topic that a restore has created
 //	sink_positions.go  positions in a topic with a new id, and below the start of the log

@@ -62,7 +62,6 @@ func (s *sink) take(records client.Records) error {
 			mayPrecedeTombstone := i+1 == len(all) || all[i+1].Value == nil
 			deletes := err == nil && mayPrecedeTombstone && isDelete(record.Value)
 			if err == nil {
-				s.clearPlaceholders(record)
 				keep, err = s.transform(s.ctx, record)
 			}
 			s.tombstones.follow(origin)

@@ -114,7 +114,7 @@ func (s *stream) row(ctx context.Context, b connect.Batch, kind byte, at lsn, d 
 		incomplete = incomplete || s.after[i].kind == cellUnchanged
 	}
 	s.unavailable = s.unavailable[:0]
-	s.emitter.Unavailable = ""
+	s.emitter.StandIns = cdc.StandIns{}
 	if incomplete {
 		t, err = s.completeRow(ctx, t, kind)
 		if err != nil {

@@ -45,6 +45,7 @@
 //	old_key.go      checks that the log has the key of an old row
 //	unsent_key.go   checks that the server sends all columns of a key
 //	toast.go        reads the unchanged TOAST values that the log omits
+//	stand_ins.go    follows those values through migrations, and stands in for the ones that are gone
 //	foreign_keys.go reads the foreign keys, and marks before single changes
 //	reselect.go     reads columns for ReselectColumnsPostProcessor
 //	pgoutput.go     decodes the plugin's messages

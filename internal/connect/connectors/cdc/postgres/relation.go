@@ -36,9 +36,13 @@ type columnPlan struct {
 	parse parser
 	// absent stands for a null, which in a required column means that the log omits the value.
 	absent connect.Value
-	// unchanged is the placeholder for a TOAST value, or null.
+	// unchanged is the placeholder for a TOAST value, or null. If standsIn is set, it is the stand-in, also if it is null.
 	unchanged connect.Value
+	standsIn  bool
 }
+
+// coversUnchanged reports whether an event can do without an unchanged TOAST value.
+func (p *columnPlan) coversUnchanged() bool { return p.standsIn || !p.unchanged.IsNull() }
 
 func (s *source) newRelation(ctx context.Context, conn *session, id cdc.TableID, attributes []attribute, key []string) (*relation, error) {
 	r := &relation{attributes: attributes, key: key, plans: make([]columnPlan, len(attributes))}
@@ -65,6 +69,9 @@ func (s *source) newRelation(ctx context.Context, conn *session, id cdc.TableID,
 		if r.Masks(i) {
 			r.plans[i].unchanged = connect.Value{} // no consumer would recognize a masked placeholder
 		}
+	}
+	if !s.SendsPlaceholder {
+		r.useStandIns()
 	}
 	return r, nil
 }
@@ -117,7 +124,7 @@ func (r *relation) convert(e *cdc.Emitter, s *cdc.Scratch, cells []cell) ([]conn
 			row[i], err = plan.parse(s, c.text)
 		case c.kind == cellNull:
 			row[i] = plan.absent
-		case plan.unchanged.IsNull():
+		case !plan.coversUnchanged():
 			return nil, connect.Fatal(fmt.Errorf("the log omits the unchanged TOAST value of the key column %s.%s, and it cannot be read from the table; "+
 				"set REPLICA IDENTITY FULL on the table and take a new snapshot", r.ID, r.attributes[i].name))
 		default:

@@ -10,7 +10,7 @@ import (
 // ReadRow implements cdc.RowReader for the change in s.after.
 func (s *stream) ReadRow(row []connect.Value, key, columns []int) error {
 	t := s.changed
-	var q rowQuery
+	q := rowQuery{from: t.place()}
 	for _, i := range key {
 		q.key = append(q.key, t.attributes[i].name)
 	}

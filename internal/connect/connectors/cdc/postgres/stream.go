@@ -74,8 +74,9 @@ type loggedTable struct {
 	partialPartition string
 	// reduced is the table without the columns that the last incomplete row lacked, or nil.
 	reduced *loggedTable
-	// filter is the result of rowFilter in the transaction filterXID, or empty.
+	// filter is the result of rowFilter for filterOID in the transaction filterXID, or empty.
 	filter    string
+	filterOID int64
 	filterXID uint32
 	// noted is set while the table is in stream.skipped, and stays set if it needs no further check.
 	noted bool

@@ -10,7 +10,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"barnabas/internal/base/retry"
-	"barnabas/internal/connect/convert/unavailable"
 	"barnabas/internal/connect/drivers/dbconn"
 )
 
@@ -18,11 +17,8 @@ import (
 const visibilityTimeout = 30 * time.Second
 
 // completeRow replaces the unchanged TOAST values in s.after by reading them from the table. A value that has changed
-// since is followed by the event of that change, so a copy ends up equal to the table. If the user has chosen a
-// placeholder, it reads only the values for which that will not do: those that have none, and all of a row that is new to consumers.
-//
-// It returns the table that describes s.before and s.after. That lacks the columns which have no
-// placeholder and could not be read, because a null would erase them.
+// since is followed by the event of that change, so a copy ends up equal to the table. It returns the table that describes
+// s.before and s.after.
 func (s *stream) completeRow(ctx context.Context, t *loggedTable, kind byte) (*loggedTable, error) {
 	if t.relation == nil {
 		if err := s.describe(ctx, t); err != nil {
@@ -34,42 +30,47 @@ func (s *stream) completeRow(ctx context.Context, t *loggedTable, kind byte) (*l
 	readsAll := newRow || (!s.SendsPlaceholder && !s.Skips("u"))
 	var columns []int
 	for i, c := range s.after {
-		if c.kind == cellUnchanged && r.plans[i].parse != nil && (readsAll || r.plans[i].unchanged.IsNull()) {
+		if c.kind == cellUnchanged && r.plans[i].parse != nil && (readsAll || !r.plans[i].coversUnchanged()) {
 			columns = append(columns, i)
 		}
 	}
-	if columns == nil {
+	switch {
+	case columns == nil:
 		return t, nil
+	case s.SendsPlaceholder:
+		return s.completeWithPlaceholders(ctx, t, columns)
 	}
-	superseded, err := s.readAgain(ctx, t, columns)
-	if err != nil {
+	return t, s.completeWithStandIns(ctx, t, columns)
+}
+
+// completeWithPlaceholders reads the values for which the user's placeholder will not do: those that have none, and all of a row
+// that is new to consumers. The table that it returns lacks the columns which have none and could not be read, because a null would erase them.
+func (s *stream) completeWithPlaceholders(ctx context.Context, t *loggedTable, columns []int) (*loggedTable, error) {
+	if err := s.readAgain(ctx, t, columns); err != nil {
 		return nil, err
 	}
-	// Without the later event, copies would keep the row as this one leaves it.
-	cause := unavailable.Unreadable
-	if superseded && !s.Skips("d") && !s.Skips("u") {
-		cause = unavailable.Superseded
-	}
-	for _, i := range columns {
-		if s.after[i].kind != cellUnchanged {
-			continue
-		}
-		s.emitter.Alter(t.id.String() + "." + r.attributes[i].name + ": neither the log nor the table has an unchanged TOAST value, " +
-			"so the event lacks it; set REPLICA IDENTITY FULL")
-		if !s.SendsPlaceholder {
-			s.emitter.Unavailable = cause
-		}
-	}
-	return s.leaveOut(t, slices.DeleteFunc(columns, func(i int) bool {
+	r := t.relation
+	return s.leaveOut(t, slices.DeleteFunc(s.countUnread(t, columns), func(i int) bool {
 		inKey := slices.Contains(r.Key, i) || slices.Contains(r.key, r.attributes[i].name)
-		return s.after[i].kind != cellUnchanged || !r.plans[i].unchanged.IsNull() || inKey
+		return !r.plans[i].unchanged.IsNull() || inKey
 	})), nil
+}
+
+// countUnread returns those of some columns that s.after still lacks, and counts the event as altered if there is one.
+func (s *stream) countUnread(t *loggedTable, columns []int) []int {
+	columns = slices.DeleteFunc(columns, func(i int) bool { return s.after[i].kind != cellUnchanged })
+	for _, i := range columns {
+		s.emitter.Alter(t.id.String() + "." + t.attributes[i].name + ": neither the log nor the table has an unchanged TOAST value, " +
+			"so the event lacks it; set REPLICA IDENTITY FULL")
+	}
+	return columns
 }
 
 // rowQuery selects expressions from the row of s.after.
 type rowQuery struct {
+	from place
 	list []string
-	// key names the columns that identify the row. The condition is empty or begins with AND.
+	// key has the logged names of the columns that identify the row. The condition is empty or begins with AND.
 	key       []string
 	condition string
 }
@@ -80,22 +81,23 @@ func hasType(a attribute) string {
 }
 
 // rowFilter returns the publication's present condition for the rows of a table. It is read once for each transaction.
-func (s *stream) rowFilter(ctx context.Context, t *loggedTable) (string, error) {
+func (s *stream) rowFilter(ctx context.Context, t *loggedTable, oid int64) (string, error) {
 	if s.version < 150000 {
 		return "true", nil
 	}
-	if t.filter != "" && t.filterXID == s.xid {
+	if t.filter != "" && t.filterXID == s.xid && t.filterOID == oid {
 		return t.filter, nil
 	}
 	// The server ignores the filter if the table's schema is published too. pg_publication_tables would list every table first.
 	row, err := s.catalog.row(ctx, fmt.Sprintf(`SELECT coalesce((SELECT pg_get_expr(r.prqual, r.prrelid)
 		FROM pg_publication_rel r JOIN pg_publication p ON p.oid = r.prpubid JOIN pg_class c ON c.oid = r.prrelid WHERE p.pubname = %s AND c.oid = %d
-		AND NOT EXISTS (SELECT FROM pg_publication_namespace WHERE pnpubid = p.oid AND pnnspid = c.relnamespace)), 'true')`, literal(s.publication), t.oid))
+		AND NOT EXISTS (SELECT FROM pg_publication_namespace WHERE pnpubid = p.oid AND pnnspid = c.relnamespace)), 'true')`, literal(s.publication), oid))
 	if err != nil {
 		return "", err
 	}
 	t.filter = row[0]
 	t.filterXID = s.xid
+	t.filterOID = oid
 	return t.filter, nil
 }
 
@@ -104,12 +106,12 @@ func (s *stream) rowFilter(ctx context.Context, t *loggedTable) (string, error) 
 func (s *stream) selectRow(ctx context.Context, t *loggedTable, q rowQuery) (*pgconn.Result, error) {
 	// The name may by now belong to another table, and it includes the rows of child tables.
 	var condition strings.Builder
-	fmt.Fprintf(&condition, "%d::oid IN (tableoid, pg_partition_root(tableoid)::oid)%s", t.oid, q.condition)
+	fmt.Fprintf(&condition, "%d::oid IN (tableoid, pg_partition_root(tableoid)::oid)%s", q.from.oid, q.condition)
 	var key [][]byte
 	for i, a := range t.attributes {
 		if slices.Contains(q.key, a.name) && s.after[i].kind == cellText {
 			key = append(key, append([]byte{}, s.after[i].text...))
-			fmt.Fprintf(&condition, " AND %s = $%d", quote(a.name), len(key))
+			fmt.Fprintf(&condition, " AND %s = $%d", quote(q.from.column(a.name)), len(key))
 		}
 	}
 	if len(key) == 0 || len(key) != len(q.key) {
@@ -118,40 +120,33 @@ func (s *stream) selectRow(ctx context.Context, t *loggedTable, q rowQuery) (*pg
 	if err := s.awaitTransaction(ctx); err != nil {
 		return nil, err
 	}
-	filter, err := s.rowFilter(ctx, t)
+	filter, err := s.rowFilter(ctx, t, q.from.oid)
 	if err != nil {
 		return nil, err
 	}
 	condition.WriteString(" AND (" + filter + ")")
 	ctx, cancel := s.catalog.limit(ctx)
 	defer cancel()
-	query := "SELECT " + strings.Join(q.list, ", ") + " FROM " + quote(t.id.Namespace, t.id.Name) + " WHERE " + condition.String() + " LIMIT 2"
+	query := "SELECT " + strings.Join(q.list, ", ") + " FROM " + quote(q.from.id.Namespace, q.from.id.Name) + " WHERE " + condition.String() + " LIMIT 2"
 	return s.catalog.conn.ExecParams(ctx, query, key, nil, nil, nil).Read(), nil
 }
 
 // readAgain fills columns of s.after from the row as it is now, if the row and the columns still exist.
-// It reports whether a later change has removed all the values that it has not found.
-func (s *stream) readAgain(ctx context.Context, t *loggedTable, columns []int) (superseded bool, err error) {
-	q := rowQuery{key: t.identifying}
-	var sameTypes []string
+func (s *stream) readAgain(ctx context.Context, t *loggedTable, columns []int) error {
+	q := rowQuery{from: t.place(), key: t.identifying}
 	for _, i := range columns {
 		a := t.attributes[i]
 		q.list = append(q.list, "CASE WHEN "+hasType(a)+" THEN "+quote(a.name)+" END")
-		sameTypes = append(sameTypes, hasType(a))
 	}
-	q.list = append(q.list, strings.Join(sameTypes, " AND "))
-	result, err := s.selectRow(ctx, t, q)
-	if err != nil {
-		return false, err
-	}
+	result, err := s.selectUnchanged(ctx, t, q, columns)
 	switch {
-	case result.Err != nil && dbconn.Classify(result.Err) == dbconn.Passing:
-		return false, fmt.Errorf("read an unchanged TOAST value from the table %s: %w", t.id, result.Err)
+	case err != nil:
+		return err
 	case result.Err != nil && len(columns) > 1:
 		// One column that is dropped, renamed or denied must not cost the values of the others.
 		for i := range columns {
-			if _, err := s.readAgain(ctx, t, columns[i:i+1]); err != nil {
-				return false, err
+			if err := s.readAgain(ctx, t, columns[i:i+1]); err != nil {
+				return err
 			}
 		}
 	case result.Err != nil:
@@ -161,25 +156,27 @@ func (s *stream) readAgain(ctx context.Context, t *loggedTable, columns []int) (
 		}
 		s.task.WarnOnce("an unchanged TOAST value cannot be read from the table "+t.id.String()+", so events lack it; "+advice,
 			"column", t.attributes[columns[0]].name, "error", s.explain(result.Err))
-	case len(result.Rows) == 1:
-		row := result.Rows[0]
-		for at, i := range columns {
-			if row[at] != nil {
-				s.after[i] = cell{kind: cellText, text: row[at]}
-			}
-		}
-		return string(row[len(columns)]) == "t", nil // the other values have been set to null
-	case len(result.Rows) == 0 && result.CommandTag.Select():
-		return s.showsAllRows(ctx, t)
 	}
-	return false, nil
+	return nil
 }
 
-// showsAllRows reports whether a query under a table's name in the log reads that table, with no row hidden.
-func (s *stream) showsAllRows(ctx context.Context, t *loggedTable) (bool, error) {
-	rows, err := s.catalog.query(ctx, fmt.Sprintf("SELECT c.relname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.oid = %d AND nspname = %s AND relname = %s AND NOT (%s)",
-		t.oid, literal(t.id.Namespace), literal(t.id.Name), hidesRows))
-	return len(rows) > 0, err
+// selectUnchanged runs a query with an expression for each of some columns, and puts the values that are not null into s.after.
+// An error in the result is one that another attempt would repeat.
+func (s *stream) selectUnchanged(ctx context.Context, t *loggedTable, q rowQuery, columns []int) (*pgconn.Result, error) {
+	result, err := s.selectRow(ctx, t, q)
+	switch {
+	case err != nil:
+		return nil, err
+	case result.Err != nil && dbconn.Classify(result.Err) == dbconn.Passing:
+		return nil, fmt.Errorf("read an unchanged TOAST value from the table %s: %w", t.id, result.Err)
+	case result.Err == nil && len(result.Rows) == 1:
+		for at, text := range result.Rows[0] {
+			if text != nil {
+				s.after[columns[at]] = cell{kind: cellText, text: text}
+			}
+		}
+	}
+	return result, nil
 }
 
 // awaitTransaction waits until queries see the current transaction. Before that they would return

@@ -2,7 +2,6 @@ package sink
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"go.mongodb.org/mongo-driver/v2/x/bsonx/bsoncore"
@@ -13,23 +12,6 @@ import (
 
 // placeholder is Debezium's default for a column whose value the database has not logged, because it did not change.
 const placeholder = "__debezium_unavailable_value"
-
-// HandlesPlaceholder tells the worker whether the records of a topic update documents, whose fields then keep their values.
-func (c *connector) HandlesPlaceholder(topic string, cause unavailable.Cause) bool {
-	p, err := c.plan(topic)
-	switch {
-	case err != nil: // the write reports it
-		return true
-	case p.handler != "":
-		return true
-	case p.model == insertModel:
-		return false
-	case slices.Contains([]string{objectID, randomUUID, kafkaMetadataID}, p.idStrategy):
-		// Each record becomes a new document, unless its value has an _id.
-		return !p.overwriteID && cause == unavailable.Unreadable
-	}
-	return true
-}
 
 // isPlaceholder recognizes the form for each type of column.
 func (d *draft) isPlaceholder(v value) bool {
