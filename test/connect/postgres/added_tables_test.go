@@ -51,7 +51,7 @@ func TestCaptureEqualsItsList(t *testing.T) {
 	t.Run("new partition without a key accepts updates", func(t *testing.T) {
 		k := run(t, db, "create table p (v int) partition by list (v)", checkOften)
 		k.untilStreaming()
-		k.sql("drop schema barnabas_triggers cascade") // the task does it without the trigger
+		k.sql("%s", onTrigger("alter event trigger %I disable")) // the task does it without the trigger
 		k.sql("create table p1 partition of p default; insert into p values (1)")
 		k.untilLog("table=p1")
 		k.sql("update p set v = 2")

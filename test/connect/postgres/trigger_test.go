@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -18,6 +19,21 @@ const (
 	swapT        = `create table shadow (like t including all); insert into shadow table t;
 		begin; alter table t rename to retired; alter table shadow rename to t; commit; drop table retired;`
 )
+
+// onTrigger returns a statement that runs another with the trigger's name for %I.
+func onTrigger(statement string) string {
+	return "do $$ begin execute format('" + statement + "', (select evtname from pg_event_trigger)); end $$;"
+}
+
+// session opens a connection that stays open until the test ends.
+func (k *task) session(statements string) *pgconn.PgConn {
+	k.t.Helper()
+	conn, err := pgconn.Connect(k.t.Context(), fmt.Sprintf("host=%s port=%d user=%s password=%s dbname=%s", k.db.Host, k.db.Port, k.db.User, k.db.Password, k.config["database.dbname"]))
+	check(k.t, err)
+	k.t.Cleanup(func() { check(k.t, conn.Close(context.Background())) })
+	check(k.t, conn.Exec(k.t.Context(), statements).Close())
+	return conn
+}
 
 // untilChecked polls until the offset names other tables than now.
 func (k *task) untilChecked() {
@@ -120,15 +136,13 @@ func TestNewTableMissesNoChange(t *testing.T) {
 	t.Run("overlapping migrations", func(t *testing.T) {
 		k := run(t, db, "select", "table.include.list=public.t,public.other", noTombstones)
 		k.untilStreaming()
-		first, err := pgconn.Connect(t.Context(), fmt.Sprintf("host=%s port=%d user=%s password=%s dbname=%s", db.Host, db.Port, db.User, db.Password, k.config["database.dbname"]))
-		check(t, err)
-		defer func() { check(t, first.Close(t.Context())) }()
 		k.stop()
-		check(t, first.Exec(t.Context(), "begin; create table other (id int primary key)").Close())
-		// The first migration holds the publication's lock until the second has waited for two seconds, or has gone on.
-		commit := first.Exec(t.Context(), `do $$ begin while not exists (select from pg_class where relname = 't') and not exists (select from pg_locks
-			where classid = 'pg_publication'::regclass and waitstart < clock_timestamp() - interval '2 s') loop perform pg_sleep(0.05); end loop; end $$; commit`)
-		k.sql(outbox)
+		first := k.session("begin; create table other (id int primary key)")
+		// The first migration holds the publication's lock until the second has run for half a second, or has gone on.
+		commit := first.Exec(t.Context(), `do $$ begin while not exists (select from pg_class where relname = 't') and not exists (select from pg_stat_activity
+			where datname = current_database() and query like 'create table t%' and query_start < clock_timestamp() - interval '0.5 s')
+			loop perform pg_sleep(0.05), pg_stat_clear_snapshot(); end loop; end $$; commit`)
+		k.sql("set lock_timeout = 10;" + outbox)
 		check(t, commit.Close())
 		k.start()
 		k.sql("insert into t values (3)")
@@ -185,7 +199,7 @@ func TestTriggerTouchesOnlyCapturedTablesAndFailsNoStatement(t *testing.T) {
 		"another publication":     "drop publication dbz_publication; create publication dbz_publication",
 		"failure": `create function refuse() returns event_trigger language plpgsql as 'begin raise ''refused''; end';
 			create event trigger refuse on ddl_command_start when tag in ('ALTER TABLE') execute function refuse()`,
-		"dropped": "do $$ begin execute format('DROP FUNCTION IF EXISTS barnabas_triggers.%I() CASCADE', current_database()); end $$",
+		"disabled": onTrigger("alter event trigger %I disable"),
 	} {
 		t.Run(name, func(t *testing.T) {
 			k := run(t, db, "select", onlyT)
@@ -208,14 +222,6 @@ func TestTriggerTouchesOnlyCapturedTablesAndFailsNoStatement(t *testing.T) {
 		k := run(t, db, "create publication dbz_publication", onlyT)
 		k.sql("create table t (id int primary key); alter publication dbz_publication add table t")
 		k.expectTriggers("0")
-	})
-	t.Run("function of another owner", func(t *testing.T) {
-		k := run(t, db, `create role earlier; create schema barnabas_triggers authorization earlier; set role earlier;
-			create function barnabas_triggers.taken() returns event_trigger language plpgsql as 'begin end'`, "slot.name=taken")
-		k.expectTriggers("1")
-		if got := k.sql("select count(*) from pg_shdepend where refobjid = 'earlier'::regrole"); got != "0" {
-			t.Errorf("the role keeps %s objects", got)
-		}
 	})
 }
 

@@ -134,8 +134,9 @@ func (s *source) capturedTable(now *survey, t *table) cdc.CapturedTable {
 	sentFromCreation := entry < t.oid || own[0].hasNote(createdNote, entry)
 	captured.Logged = sentFromCreation && !own[0].Renamed && !slices.ContainsFunc(own, func(m member) bool { return m.Attached })
 	captured.PublishedInTime = own[0].hasNote(createdNote, entry) || own[0].hasNote(renamedNote, entry)
-	// With the trigger, or in a publication of the user's, it is the user who has left a table out for a while.
-	captured.MissesDeletes = s.keepsOwn(now.publication) && !s.triggered && slices.ContainsFunc(own, func(m member) bool { return m.HadDeletes })
+	// With a trigger that has not failed, or in a publication of the user's, it is the user who has left a table out for a while.
+	unattended := !s.triggered || slices.Contains(strings.Fields(own[0].Notes), missedNote)
+	captured.MissesDeletes = s.keepsOwn(now.publication) && unattended && slices.ContainsFunc(own, func(m member) bool { return m.HadDeletes })
 	return captured
 }
 

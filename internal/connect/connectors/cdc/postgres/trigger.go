@@ -21,20 +21,23 @@ import (
 //
 // A publication for all tables has no such gap, but makes the server reject updates of unrelated tables. One for only
 // their inserts and truncations would still miss the deletes.
+//
+// Only a superuser could restore the trigger, so dumps must not have it. pg_dump leaves out the members of an extension, and the
+// trigger and its function are therefore added to plpgsql, which every database has. A DROP ... CASCADE that reached a member would
+// drop that extension with all functions in its language. So the function is in pg_catalog, which cannot be dropped, and the trigger
+// is never a member without it. Both remove themselves with the publication.
 
 //go:embed trigger.sql
 var triggerTemplate string
 
 const (
-	// triggerSchema has a function for each slot, under the slot's name. It is not named as a role might be, because
-	// the default search_path would put that role's tables there.
-	triggerSchema = "barnabas_triggers"
-
 	// The trigger notes each entry of pg_publication_rel that misses no change under the table's name, as one of these and
 	// the entry's OID. A table that CREATE TABLE AS has filled gets no note. The notes are the comment of a system column,
 	// which goes with its table and is not dumped. A table of notes would be captured by other publications.
 	createdNote = "barnabas:created:"
 	renamedNote = "barnabas:renamed:"
+	// missedNote stands alone, on a table that the trigger has failed to publish.
+	missedNote = "barnabas:missed"
 
 	// These are expressions on the row c of pg_class.
 	triggerNotes  = "(SELECT description FROM pg_description WHERE objoid = c.oid AND classoid = 'pg_class'::regclass AND objsubid < 0 LIMIT 1)"
@@ -86,8 +89,29 @@ func (c *connector) triggerBody() (body, checks string, err error) {
 		captured = "(" + captured + " AND c.relname <> 'spatial_ref_sys')"
 	}
 	body = strings.NewReplacer("@publication", literal(c.publication), "@comment", literal(ownComment), "@slot", literal(c.slot), "@captured", captured,
+		"@missed", literal(missedNote), "@remove", c.triggerRemoval(), "@trigger_is_member", c.isMember("pg_event_trigger", "evtname"),
+		"@function_is_member", c.isMember("pg_proc", "proname"), "@trigger", quote(c.triggerName()),
 		"@created", literal(createdNote), "@renamed", literal(renamedNote), "@note", triggerNotes, "@is_renamed", isRenamed, "@lacks_identity", lacksIdentity).Replace(triggerTemplate)
 	return body, namespaceCheck + tableCheck, nil
+}
+
+// triggerName is that of the trigger and of its function.
+func (c *connector) triggerName() string {
+	return fmt.Sprintf("barnabas_%.45s_%08x", c.slot, crc32.ChecksumIEEE([]byte(c.slot)))
+}
+
+func (c *connector) triggerFunction() string { return quote("pg_catalog", c.triggerName()) + "()" }
+
+// isMember returns the condition that the trigger or its function, whose name is in a column of a catalog, belongs to an extension.
+func (c *connector) isMember(catalog, column string) string {
+	return fmt.Sprintf("EXISTS (SELECT FROM pg_depend JOIN %[1]s o ON classid = o.tableoid AND objid = o.oid WHERE deptype = 'e' AND %[2]s = %[3]s)",
+		catalog, column, literal(c.triggerName()))
+}
+
+// triggerRemoval returns the statements that drop the trigger and its function. None of them may cascade.
+func (c *connector) triggerRemoval() string {
+	return fmt.Sprintf("ALTER EXTENSION plpgsql DROP EVENT TRIGGER %[1]s; DROP EVENT TRIGGER %[1]s; ALTER EXTENSION plpgsql DROP FUNCTION %[2]s; DROP FUNCTION %[2]s",
+		quote(c.triggerName()), c.triggerFunction())
 }
 
 // triggerState is the trigger of the connector's slot.
@@ -97,8 +121,7 @@ type triggerState struct {
 }
 
 func (s *source) readTrigger(ctx context.Context) (triggerState, error) {
-	rows, err := s.catalog.query(ctx, `SELECT evtenabled <> 'D', prosrc FROM pg_event_trigger JOIN pg_proc f ON f.oid = evtfoid JOIN pg_namespace n ON n.oid = pronamespace
-		WHERE nspname = `+literal(triggerSchema)+" AND proname = "+literal(s.slot))
+	rows, err := s.catalog.query(ctx, "SELECT evtenabled <> 'D', prosrc FROM pg_event_trigger JOIN pg_proc f ON f.oid = evtfoid WHERE evtname = "+literal(s.triggerName()))
 	if err != nil || len(rows) == 0 {
 		return triggerState{}, err
 	}
@@ -130,48 +153,58 @@ func (s *source) prepareTrigger(ctx context.Context) error {
 	if present.body != body {
 		_, err = s.catalog.query(ctx, checks+s.triggerStatements(body, present))
 	}
-	const uniqueViolation = "23505"
 	e, rejected := errors.AsType[*pgconn.PgError](err)
 	switch {
 	case err == nil:
 		s.triggered = present.enabled || !present.exists
 	case !rejected || s.catalog.conn.IsClosed():
 		return err
-	case e.Code == uniqueViolation:
-		return restartError("another connector is creating the schema " + triggerSchema)
 	default:
 		s.log.Warn(noTrigger, "cause", e.Message)
 	}
 	return nil
 }
 
-// triggerStatements returns the transaction that installs the trigger. The function runs with the rights of the connector's
-// user, so it searches only the system catalog, and neither it nor its schema may keep an owner who created them earlier.
-// It has no lock timeout of its own: a migration that gave up on the publication's lock would leave its table unpublished.
+// triggerStatements returns the transaction that installs the trigger. The function runs as a superuser, so it searches only the system catalog.
 func (s *source) triggerStatements(body string, present triggerState) string {
-	function := quote(triggerSchema, s.slot) + "()"
-	statements := fmt.Sprintf(`CREATE SCHEMA IF NOT EXISTS %[1]s; ALTER SCHEMA %[1]s OWNER TO CURRENT_USER;
-		CREATE OR REPLACE FUNCTION %[2]s RETURNS event_trigger LANGUAGE plpgsql SECURITY DEFINER
-			SET search_path = pg_catalog, pg_temp SET standard_conforming_strings = on AS %[3]s;
-		ALTER FUNCTION %[2]s OWNER TO CURRENT_USER; REVOKE ALL ON FUNCTION %[2]s FROM PUBLIC`, triggerSchema, function, literal(body))
+	function := s.triggerFunction()
+	statements := fmt.Sprintf(`CREATE OR REPLACE FUNCTION %s RETURNS event_trigger LANGUAGE plpgsql SECURITY DEFINER
+		SET search_path = pg_catalog, pg_temp SET standard_conforming_strings = on SET lock_timeout = 100 AS %s`, function, literal(body))
 	if present.exists {
 		return statements
 	}
-	name := quote(fmt.Sprintf("barnabas_%.45s_%08x", s.slot, crc32.ChecksumIEEE([]byte(s.slot))))
+	// The owner is the cluster's first superuser, so that the connector's user can be dropped. The function has the server's default
+	// privileges, because pg_upgrade would grant others although it does not copy the function. They let nobody call a trigger's function.
 	// ALWAYS includes the sessions that set session_replication_role to skip foreign keys.
-	return statements + fmt.Sprintf(`; CREATE EVENT TRIGGER %[1]s ON ddl_command_end
-		WHEN TAG IN ('CREATE TABLE', 'CREATE TABLE AS', 'SELECT INTO', 'ALTER TABLE', 'CREATE SCHEMA', 'ALTER SCHEMA') EXECUTE FUNCTION %[2]s;
-		ALTER EVENT TRIGGER %[1]s ENABLE ALWAYS`, name, function)
+	return statements + "; DO " + literal(fmt.Sprintf(`DECLARE
+			first text := 10::regrole;
+			other regrole;
+		BEGIN
+			IF NOT %[4]s THEN
+				EXECUTE %[3]s || first;
+				FOR other IN SELECT grantee FROM pg_proc, aclexplode(proacl) WHERE oid = %[5]s::regprocedure AND grantee NOT IN (0, 10) LOOP
+					EXECUTE 'REVOKE ALL ON FUNCTION ' || %[5]s || ' FROM ' || other;
+				END LOOP;
+				EXECUTE 'GRANT EXECUTE ON FUNCTION ' || %[5]s || ' TO PUBLIC, ' || first;
+				ALTER EXTENSION plpgsql ADD FUNCTION %[2]s;
+			END IF;
+			CREATE EVENT TRIGGER %[1]s ON ddl_command_end WHEN TAG IN ('CREATE TABLE', 'CREATE TABLE AS', 'SELECT INTO', 'ALTER TABLE',
+				'CREATE SCHEMA', 'ALTER SCHEMA', 'DROP PUBLICATION', 'DROP OWNED', 'ALTER EXTENSION') EXECUTE FUNCTION %[2]s;
+			EXECUTE %[6]s || first;
+			ALTER EVENT TRIGGER %[1]s ENABLE ALWAYS;
+			ALTER EXTENSION plpgsql ADD EVENT TRIGGER %[1]s;
+		END`, quote(s.triggerName()), function, literal("ALTER FUNCTION "+function+" OWNER TO "), s.isMember("pg_proc", "proname"), literal(function),
+		literal("ALTER EVENT TRIGGER "+quote(s.triggerName())+" OWNER TO ")))
 }
 
 func (s *source) dropTrigger(ctx context.Context, present triggerState) error {
 	if !present.exists {
 		return nil
 	}
-	statement := "DROP FUNCTION " + quote(triggerSchema, s.slot) + "() CASCADE"
+	statement := s.triggerRemoval()
 	_, err := s.catalog.query(ctx, statement)
 	if err != nil && isServerError(err) && !s.catalog.conn.IsClosed() {
-		s.log.Warn("the event trigger of an earlier configuration remains; its owner can drop it", "statement", statement, "error", s.explain(err))
+		s.log.Warn("the event trigger of an earlier configuration remains; a superuser can drop it", "statement", statement, "error", s.explain(err))
 		return nil
 	}
 	return err

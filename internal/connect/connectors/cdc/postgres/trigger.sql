@@ -1,4 +1,5 @@
 -- Barnabas publishes a captured table in the transaction that creates or renames it.
+-- To remove this function and its event trigger, drop the publication.
 -- See barnabas manual connect/cdc-postgresql#new-and-replaced-tables
 DECLARE
 	pub record;
@@ -6,7 +7,24 @@ DECLARE
 	part regclass;
 	entry oid;
 	note text;
+	holder int;
+	-- A wait for another migration leaves half of any time limit to the statement.
+	deadline timestamptz := least(clock_timestamp() + interval '30 s',
+		statement_timestamp() + nullif(current_setting('statement_timeout')::interval, '0') / 2,
+		transaction_timestamp() + nullif(current_setting('transaction_timeout', true)::interval, '0') / 2);
 BEGIN
+	IF TG_TAG = 'ALTER EXTENSION' THEN
+		-- Dropping the function with CASCADE must not reach the extension through the trigger.
+		IF @trigger_is_member AND NOT @function_is_member THEN
+			ALTER EXTENSION plpgsql DROP EVENT TRIGGER @trigger;
+		END IF;
+		RETURN;
+	ELSIF TG_TAG LIKE 'DROP %' THEN
+		IF NOT EXISTS (SELECT FROM pg_publication WHERE pubname = @publication) THEN
+			@remove;
+		END IF;
+		RETURN;
+	END IF;
 	SELECT p.oid, p.pubname, to_jsonb(p)->>'pubviaroot' = 'true' AS via_root INTO pub FROM pg_publication p
 	WHERE p.pubname = @publication AND obj_description(p.oid, 'pg_publication') = @comment
 		AND EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = @slot AND database = current_database());
@@ -25,6 +43,7 @@ BEGIN
 		ORDER BY c.relispartition, c.oid
 	LOOP
 		BEGIN
+			note := (SELECT @note FROM pg_class c WHERE c.oid = t.rel);
 			entry := (SELECT r.oid FROM pg_publication_rel r WHERE prpubid = pub.oid AND prrelid = t.rel);
 			IF entry IS NOT NULL THEN
 				CONTINUE WHEN NOT t.captured OR t.tag <> 'ALTER TABLE';
@@ -36,12 +55,28 @@ BEGIN
 				END IF;
 				CONTINUE;
 			ELSE
-				CONTINUE WHEN NOT t.captured;
+				-- The connector must publish a table that has been missed, so that it counts the gap.
+				CONTINUE WHEN NOT t.captured OR @missed = ANY (string_to_array(note, ' '));
 				-- A root would take over the changes of partitions that are read under their own names.
 				CONTINUE WHEN t.relkind = 'p' AND (pub.via_root IS NOT TRUE
 					OR EXISTS (SELECT FROM pg_partition_tree(t.rel) JOIN pg_publication_rel ON prpubid = pub.oid AND prrelid = relid));
 				-- The table is added first, because ALTER TABLE fires this trigger again.
-				EXECUTE format('ALTER PUBLICATION %I ADD TABLE ONLY %s', pub.pubname, t.rel);
+				-- A transaction that has added a table keeps the publication locked. Waiting in the lock's queue could end in a deadlock.
+				LOOP
+					SELECT pid INTO holder FROM pg_locks WHERE classid = 'pg_publication'::regclass AND objid = pub.oid AND mode = 'AccessExclusiveLock' AND granted
+						AND database = (SELECT oid FROM pg_database WHERE datname = current_database()) AND pid IS DISTINCT FROM pg_backend_pid();
+					IF NOT FOUND THEN
+						BEGIN
+							EXECUTE format('ALTER PUBLICATION %I ADD TABLE ONLY %s', pub.pubname, t.rel);
+							EXIT;
+						EXCEPTION WHEN lock_not_available THEN
+						END;
+					END IF;
+					IF clock_timestamp() > deadline OR pg_backend_pid() = ANY (pg_blocking_pids(holder)) THEN
+						RAISE 'another transaction has locked the publication or the table';
+					END IF;
+					PERFORM pg_sleep(0.02);
+				END LOOP;
 				entry := (SELECT r.oid FROM pg_publication_rel r WHERE prpubid = pub.oid AND prrelid = t.rel);
 				FOREACH part IN ARRAY ARRAY(
 					WITH tree AS (SELECT c.oid, c.relkind, c.relreplident, @lacks_identity AS lacking FROM pg_class c
@@ -58,6 +93,7 @@ BEGIN
 			END IF;
 		EXCEPTION WHEN OTHERS THEN
 			RAISE WARNING 'Barnabas cannot publish % now, and misses its changes until the connector has done so: %', t.rel, SQLERRM;
+			EXECUTE format('COMMENT ON COLUMN %s.tableoid IS %L', t.rel, concat_ws(' ', note, @missed));
 		END;
 	END LOOP;
 EXCEPTION WHEN OTHERS THEN
