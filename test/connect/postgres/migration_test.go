@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/connect"
 	"barnabas/test/kit"
 )
 
@@ -103,4 +104,18 @@ func TestOverlappingMigrationSucceedsAndItsGapIsNotSilent(t *testing.T) {
 			t.Errorf("counted %v", k.Dropped)
 		}
 	})
+}
+
+func TestReaderOfATableWithoutAKeyIsNamed(t *testing.T) {
+	t.Parallel()
+	db := server(t)
+	k := newTask(t, db, newDatabase(t, db, "create table t (id int); insert into t values (1)"))
+	reader := k.session("begin; table t")
+	err := k.open()
+	if err == nil || connect.IsFatal(err) || !strings.Contains(err.Error(), fmt.Sprintf("(pid %d)", reader.PID())) || !strings.Contains(err.Error(), "table.exclude.list") {
+		t.Fatalf("the task opens with %v", err)
+	}
+	check(t, reader.Exec(t.Context(), "commit").Close())
+	k.start()
+	k.expect("t r 1")
 }

@@ -284,12 +284,28 @@ func (s *source) ensureIdentity(ctx context.Context, conn *session, members []me
 		if !matters || m.Full || m.Nothing || len(m.Identity) > 0 {
 			continue
 		}
-		if _, err := conn.query(ctx, identityLockTimeout+"ALTER TABLE "+m.Regclass+" REPLICA IDENTITY FULL"); err != nil {
+		_, err := conn.query(ctx, identityLockTimeout+"ALTER TABLE "+m.Regclass+" REPLICA IDENTITY FULL")
+		if isLockTimeout(err) {
+			return explainBusyTable(ctx, conn, m, err)
+		}
+		if err != nil {
 			return fmt.Errorf("set the replica identity of %s, which has no primary key: %w", m.Regclass, err)
 		}
 		s.log.Info("a table without a primary key gets REPLICA IDENTITY FULL, so that the server accepts its updates and deletes", "table", m.Regclass)
 	}
 	return nil
+}
+
+// explainBusyTable adds the sessions that have a table locked, and the remedies, to the timeout of ensureIdentity.
+func explainBusyTable(ctx context.Context, conn *session, m member, timeout error) error {
+	rows, err := conn.query(ctx, fmt.Sprintf(`SELECT DISTINCT coalesce(pid::text, 'prepared') FROM pg_locks WHERE relation = %d AND granted
+		AND database = (SELECT oid FROM pg_database WHERE datname = current_database())`, m.OID))
+	if err != nil {
+		return err
+	}
+	return fmt.Errorf("the table %s has no primary key, so it needs REPLICA IDENTITY FULL before it is published, and open transactions are using it (pid %s). "+
+		"The task goes on when they end. You can also end them with pg_terminate_backend, run that ALTER TABLE yourself, which queues for the lock, "+
+		"or leave the table out with table.include.list or table.exclude.list: %w", m.Regclass, someNames(slices.Concat(rows...)), timeout)
 }
 
 // checkListed returns a fatal error if the server would not send the changes of a table that table.include.list spells out.
