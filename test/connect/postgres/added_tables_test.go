@@ -103,7 +103,7 @@ func TestCaptureEqualsItsList(t *testing.T) {
 		k.expect("t c 1; t c 2")
 		k.sql("begin; drop table t; create table t (id int primary key); insert into t values (3); commit")
 		k.untilChecked()
-		k.expect("t c 1; t c 2; t c 3")
+		k.expect("t c 1; t c 2; t t; t c 3")
 		if len(k.Dropped) != 1 {
 			t.Errorf("the gap is counted as %v", k.Dropped)
 		}

@@ -84,9 +84,9 @@ func TestNewTableMissesNoChange(t *testing.T) {
 		{name: "partitions", change: `create table t (id int) partition by list (id); create table part partition of t default;
 			insert into t values (1); update t set id = 2; delete from t`, want: outboxEvents},
 		{name: "swap", before: twoRows, change: swapT + "delete from t where id = 1; truncate t", want: "t r 1; t r 2; t d 1; t t"},
-		{name: "swap of schemas", before: twoRows + "create schema next; create table next.t as table t", want: "t r 1; t r 2; t d 1",
+		{name: "swap of schemas", before: twoRows + "create schema next; create table next.t as table t; alter table next.t add primary key (id)", want: "t r 1; t r 2; t d 1",
 			change: "alter schema public rename to former; alter schema next rename to public; delete from public.t where id = 1"},
-		{name: "swap for partitions", before: twoRows, want: "t r 1; t r 2; t d 1", change: `create table p (id int) partition by list (id); create table part partition of p default;
+		{name: "swap for partitions", before: twoRows, want: "t r 1; t r 2; t d 1", change: `create table p (id int primary key) partition by list (id); create table part partition of p default;
 			insert into p table t; drop table t; alter table p rename to t; delete from t where id = 1`},
 	} {
 		t.Run(c.name, func(t *testing.T) {

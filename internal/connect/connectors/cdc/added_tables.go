@@ -64,6 +64,9 @@ func (t CapturedTable) identity() string {
 	return t.Identity
 }
 
+// Digest returns eight characters that stand for the name in an offset.
+func (id TableID) Digest() string { return digest(id.String()) }
+
 // digests is a set of results of digest.
 type digests map[string]bool
 
@@ -141,7 +144,7 @@ func (n *Incremental) FollowTables(tables []CapturedTable) error {
 			}
 			continue
 		}
-		if followed && wasUnsent && t.MissesDeletes && n.emitter.config.onBadEvent == "fail" {
+		if followed && wasUnsent && t.MissesDeletes && n.emitter.config.StopsAtBadEvents() {
 			return connect.Fatal(fmt.Errorf("the table %s has been replaced, and its deletes until it was published have no events, so %w. "+
 				"To go on with a snapshot of it, start once with event.processing.failure.handling.mode=warn; %s", t.ID, ErrGap, gapPage))
 		}

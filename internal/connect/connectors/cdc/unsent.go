@@ -25,6 +25,9 @@ func (e *Emitter) OmitsDelete(t *Table, before []connect.Value) bool {
 	return !e.config.tombstones || e.task.FiltersOut(&connect.Record{Topic: t.topic, Key: ev.key, Headers: e.ContextHeaders()})
 }
 
+// StopsAtBadEvents reports whether event.processing.failure.handling.mode is fail.
+func (c *Config) StopsAtBadEvents() bool { return c.onBadEvent == "fail" }
+
 // Unusable applies event.processing.failure.handling.mode to a change of which no correct event can be
 // made. It returns the cause as a fatal error, or ErrDropped. The cause must not quote a value.
 func (e *Emitter) Unusable(t *Table, cause error) error {

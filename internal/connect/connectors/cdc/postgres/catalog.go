@@ -193,7 +193,7 @@ type attribute struct {
 
 // keyIndex returns the query for the index that is the key of the table with an OID.
 func keyIndex(oid string) string {
-	return `SELECT (i.indkey::int2[])[0:i.indnkeyatts - 1] AS columns, i.indimmediate FROM pg_index i JOIN pg_class x ON x.oid = i.indexrelid
+	return `SELECT (i.indkey::int2[])[0:i.indnkeyatts - 1] AS columns, i.indimmediate, i.indisprimary FROM pg_index i JOIN pg_class x ON x.oid = i.indexrelid
 		WHERE i.indrelid = ` + oid + ` AND i.indisunique AND i.indisvalid AND i.indpred IS NULL AND i.indexprs IS NULL
 		ORDER BY i.indisprimary DESC, i.indisreplident DESC, x.relname LIMIT 1`
 }

@@ -97,6 +97,11 @@ func (s *stream) row(ctx context.Context, b connect.Batch, kind byte, at lsn, d 
 	if !t.captured || (s.emitter.Replaying && !counted) {
 		return nil
 	}
+	if !t.entered && !s.emitter.Replaying {
+		if err := s.enterTable(ctx, b, t, at); err != nil {
+			return err
+		}
+	}
 	defer s.emitter.ForgetAltered()
 	var whole bool
 	s.before, s.after, whole = d.change(s.before[:0], s.after[:0], len(t.attributes))
@@ -191,19 +196,25 @@ func (s *stream) truncate(ctx context.Context, b connect.Batch, at lsn, d *decod
 	d.byte() // the options
 	for ; n > 0 && d.err == nil; n-- {
 		t, err := s.table(d.uint32())
-		if err == nil && t.captured && t.relation == nil {
-			err = s.describe(ctx, t)
-		}
 		if err == nil && t.captured {
 			s.step("TRUNCATE", at)
-			s.prepare(t.id, at)
-			err = s.emitter.Truncate(b, t.relation.Table)
+			err = s.emitTruncation(ctx, b, t, at)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (s *stream) emitTruncation(ctx context.Context, b connect.Batch, t *loggedTable, at lsn) error {
+	if t.relation == nil {
+		if err := s.describe(ctx, t); err != nil {
+			return err
+		}
+	}
+	s.prepare(t.id, at)
+	return s.emitter.Truncate(b, t.relation.Table)
 }
 
 // message handles a call of pg_logical_emit_message.

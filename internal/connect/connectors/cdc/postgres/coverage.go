@@ -60,6 +60,7 @@ type member struct {
 	Columns       []string
 	Generated     []string
 	Key           []string
+	KeyRank       keyRank
 	// Deferrable is set if two rows can have the same Key within a transaction.
 	Deferrable bool
 	// Attached is set for a partition that existed before the transaction that made it one.
@@ -93,7 +94,7 @@ func (s *session) members(ctx context.Context, tables []*table) (map[int64][]mem
 			'Leaf', c.relkind = 'r', 'Unlogged', c.relpersistence = 'u', 'Full', c.relreplident = 'f', 'Columns', (`+columns+`), 'Generated', (`+columns+` AND attgenerated <> ''),
 			'Identity', (`+columns+` AND EXISTS (SELECT FROM pg_index i WHERE indrelid = c.oid AND indimmediate AND attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1])
 				AND (indisprimary AND c.relreplident = 'd' OR indisreplident))),
-			'Key', (`+columns+` AND attnum = ANY (k.columns)), 'Deferrable', NOT k.indimmediate,
+			'Key', (`+columns+` AND attnum = ANY (k.columns)), 'KeyRank', 1 + k.indisprimary::int, 'Deferrable', NOT k.indimmediate,
 			'Attached', EXISTS (SELECT FROM pg_inherits i, pg_type y WHERE inhrelid = c.oid AND y.oid = c.reltype AND NOT i.xmin = y.xmin), 'Hidden', `+hidesRows+`)
 		FROM tree JOIN pg_class c USING (oid) LEFT JOIN LATERAL (`+keyIndex("c.oid")+`) k ON true ORDER BY c.oid <> top, c.relname`)
 	if err != nil {

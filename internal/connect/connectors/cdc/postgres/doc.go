@@ -27,6 +27,7 @@
 //	publication.go  prepares the publication and replica identities when a task opens
 //	added_tables.go publishes the tables that come to match the lists, and requests their snapshots
 //	trigger.go      the event trigger, in trigger.sql, that publishes a table as it is created or renamed
+//	successors.go   waits for the key of a table that replaces another, and truncates the rows of its predecessor
 //	coverage.go     checks that the server sends all changes of the captured tables
 //	renamed_root.go reports changes that arrive under a partitioned table's former name
 //	row_security.go checks that a snapshot sees all rows

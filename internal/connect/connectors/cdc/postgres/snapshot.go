@@ -39,6 +39,8 @@ type snapshot struct {
 
 	relation *relation
 	cursor   *cursor
+	// holder is what the first row of the table makes of its name, and nil after that row.
+	holder *holder
 	// place is the position of the current row; its file is zero if the table cannot be resumed.
 	place snapshotPosition
 	// overridden is set for a user's query, and order maps the columns to those of its result.
@@ -175,6 +177,11 @@ func (n *snapshot) openTable(ctx context.Context, t *table) error {
 	if err := n.session.checkRowSecurity(ctx, t); err != nil {
 		return err
 	}
+	next, err := s.checkSuccession(ctx, n.session, t.id, uint32(t.oid))
+	if err != nil {
+		return err
+	}
+	n.holder = &next.holder
 	attributes, key, err := n.session.describe(ctx, t.oid)
 	if err != nil {
 		return err
@@ -301,6 +308,10 @@ func (n *snapshot) add(b connect.Batch, values [][]byte) error {
 		return nil
 	} else if err != nil {
 		return err
+	}
+	if n.holder != nil {
+		n.source.holders.set(n.relation.ID, *n.holder)
+		n.holder = nil
 	}
 	n.count++
 	n.emitted = n.held

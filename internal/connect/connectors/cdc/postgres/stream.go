@@ -68,6 +68,8 @@ type loggedTable struct {
 	relationMessage
 	captured bool
 	relation *relation
+	// entered is set once enterTable has passed.
+	entered bool
 	// unsent is set along with relation.
 	unsent unsentKey
 	// partialPartition is the result of hasPartialPartition, as "t" or "f", or empty.

@@ -36,6 +36,9 @@ const (
 	// which goes with its table and is not dumped. A table of notes would be captured by other publications.
 	createdNote = "barnabas:created:"
 	renamedNote = "barnabas:renamed:"
+	// nameNote is followed by the qualified name, in hexadecimal, of a table that has had it and been published since it was created
+	// empty. A partitioned table gets none, because it can get rows from an attached partition.
+	nameNote = "barnabas:name:"
 	// missedNote stands alone, on a table that the trigger has failed to publish.
 	missedNote = "barnabas:missed"
 
@@ -89,7 +92,7 @@ func (c *connector) triggerBody() (body, checks string, err error) {
 		captured = "(" + captured + " AND c.relname <> 'spatial_ref_sys')"
 	}
 	body = strings.NewReplacer("@publication", literal(c.publication), "@comment", literal(ownComment), "@slot", literal(c.slot), "@captured", captured,
-		"@missed", literal(missedNote), "@remove", c.triggerRemoval(), "@trigger_is_member", c.isMember("pg_event_trigger", "evtname"),
+		"@missed", literal(missedNote), "@name", literal(nameNote), "@remove", c.triggerRemoval(), "@trigger_is_member", c.isMember("pg_event_trigger", "evtname"),
 		"@function_is_member", c.isMember("pg_proc", "proname"), "@trigger", quote(c.triggerName()),
 		"@created", literal(createdNote), "@renamed", literal(renamedNote), "@note", triggerNotes, "@is_renamed", isRenamed, "@lacks_identity", lacksIdentity).Replace(triggerTemplate)
 	return body, namespaceCheck + tableCheck, nil

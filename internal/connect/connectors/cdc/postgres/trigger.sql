@@ -35,7 +35,7 @@ BEGIN
 		WITH d AS (SELECT * FROM pg_event_trigger_ddl_commands() WHERE NOT in_extension),
 		named(oid, tag) AS (SELECT objid, command_tag FROM d WHERE classid = 'pg_class'::regclass
 			UNION SELECT c.oid, command_tag FROM d JOIN pg_class c ON c.relnamespace = objid WHERE classid = 'pg_namespace'::regclass AND command_tag = 'ALTER SCHEMA')
-		SELECT c.oid::regclass AS rel, c.relkind, tag, @captured AS captured,
+		SELECT c.oid::regclass AS rel, c.relkind, tag, @captured AS captured, @name || encode(convert_to(n.nspname || '.' || c.relname, 'UTF8'), 'hex') AS name_note,
 			CASE WHEN tag = 'CREATE TABLE' THEN @created WHEN tag LIKE 'ALTER %' THEN @renamed END AS origin
 		FROM named JOIN pg_class c USING (oid) JOIN pg_namespace n ON n.oid = c.relnamespace
 		WHERE c.relkind IN ('r', 'p') AND c.relpersistence = 'p' AND n.nspname NOT IN ('pg_catalog', 'information_schema')
@@ -44,6 +44,10 @@ BEGIN
 	LOOP
 		BEGIN
 			note := (SELECT @note FROM pg_class c WHERE c.oid = t.rel);
+			IF strpos(note, @name) > 0 AND t.name_note <> ALL (string_to_array(note, ' ')) THEN
+				note := regexp_replace(note, ' ?' || @name || '[0-9a-f]*', '');
+				EXECUTE format('COMMENT ON COLUMN %s.tableoid IS %L', t.rel, note);
+			END IF;
 			entry := (SELECT r.oid FROM pg_publication_rel r WHERE prpubid = pub.oid AND prrelid = t.rel);
 			IF entry IS NOT NULL THEN
 				CONTINUE WHEN NOT t.captured OR t.tag <> 'ALTER TABLE';
@@ -88,6 +92,9 @@ BEGIN
 				END LOOP;
 			END IF;
 			note := (SELECT @note FROM pg_class c WHERE c.oid = t.rel);
+			IF t.origin = @created AND t.relkind = 'r' AND strpos(coalesce(note, ''), @name) = 0 THEN
+				note := concat_ws(' ', note, t.name_note);
+			END IF;
 			IF t.origin || entry <> ALL (string_to_array(coalesce(note, ''), ' ')) AND t.origin IS NOT NULL THEN
 				EXECUTE format('COMMENT ON COLUMN %s.tableoid IS %L', t.rel, concat_ws(' ', note, t.origin || entry));
 			END IF;
