@@ -18,6 +18,8 @@ type Request struct {
 	Status int
 	// Author is who has sent the request, if that is known.
 	Author Author
+	// Resource is what a change concerns in the audit log, such as "SUBJECT:orders-value". The default is the path.
+	Resource string
 	// Caller is what Service.Authenticate leaves for the handler.
 	Caller any
 
