@@ -6,4 +6,6 @@
 //	transform   the built-in transforms and predicates
 //	drivers     clients of databases, the Parquet writer, and the interceptors that clients skip
 //	secrets     recognizes and masks the secrets in a connector's configuration
+//	confine     the limits of a connector that has an owner
+//	localfs     opens the files that a configuration names
 package connect

@@ -13,7 +13,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/base/version"
-	"barnabas/internal/connect/drivers/localfs"
+	"barnabas/internal/connect/localfs"
 	"barnabas/internal/connect/worker"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/console"

@@ -9,7 +9,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/base/provider"
-	"barnabas/internal/connect/drivers/localfs"
+	"barnabas/internal/connect/localfs"
 	"barnabas/internal/connect/worker/herder"
 	"barnabas/internal/connect/worker/plugins"
 	"barnabas/internal/connect/worker/rest"

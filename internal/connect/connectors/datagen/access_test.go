@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"barnabas/internal/connect/drivers/localfs"
+	"barnabas/internal/connect/localfs"
 )
 
 func TestOnlyAllowedFilesAreRead(t *testing.T) {

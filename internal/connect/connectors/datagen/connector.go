@@ -10,7 +10,7 @@ import (
 	"barnabas/connect"
 	"barnabas/internal/base/textfile"
 	"barnabas/internal/connect/connectors/datagen/quickstart"
-	"barnabas/internal/connect/drivers/localfs"
+	"barnabas/internal/connect/localfs"
 )
 
 // Plugins returns the source connector.

@@ -8,7 +8,7 @@ import (
 	"os"
 	"syscall"
 
-	"barnabas/internal/connect/drivers/localfs"
+	"barnabas/internal/connect/localfs"
 	"barnabas/internal/formats/schemas/limits"
 )
 

@@ -1,6 +1,6 @@
 package file
 
-import "barnabas/internal/connect/drivers/localfs"
+import "barnabas/internal/connect/localfs"
 
 // UseFiles implements localfs.User.
 func (c *streamSourceConnector) UseFiles(access localfs.Access) (key string, err error) {

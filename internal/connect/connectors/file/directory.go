@@ -13,7 +13,7 @@ import (
 	"barnabas/internal/base/retry"
 	"barnabas/internal/base/textfile"
 	"barnabas/internal/connect/convert/codec"
-	"barnabas/internal/connect/drivers/localfs"
+	"barnabas/internal/connect/localfs"
 )
 
 type directoryConnector struct {

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"barnabas/internal/connect/drivers/localfs"
+	"barnabas/internal/connect/localfs"
 )
 
 // openRegular opens a file for reading. It refuses, without blocking, what has no positions.

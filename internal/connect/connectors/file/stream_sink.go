@@ -11,7 +11,7 @@ import (
 	"barnabas/client"
 	"barnabas/connect"
 	"barnabas/internal/connect/convert/textvalue"
-	"barnabas/internal/connect/drivers/localfs"
+	"barnabas/internal/connect/localfs"
 )
 
 type streamSinkConnector struct {

@@ -15,7 +15,7 @@ import (
 	"barnabas/connect"
 	"barnabas/internal/base/retry"
 	"barnabas/internal/base/textfile"
-	"barnabas/internal/connect/drivers/localfs"
+	"barnabas/internal/connect/localfs"
 )
 
 // streamIdleWait is the time between two reads at the end of the file.

@@ -10,6 +10,7 @@ import (
 	"barnabas/connect"
 	"barnabas/internal/base/java/javaregex"
 	"barnabas/internal/clientkit/adminops"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/delivery"
 )
 
@@ -18,6 +19,8 @@ type Settings struct {
 	Name            string
 	TasksMax        int
 	EnforceTasksMax bool
+	// Owner is empty for a connector of the administrators. OwnerLogin is confine.SCRAM or empty.
+	Owner, OwnerLogin string
 	// Producer, Consumer and Admin override the properties of the worker's clients.
 	Producer, Consumer, Admin map[string]string
 	Errors                    ErrorSettings
@@ -76,6 +79,8 @@ func (s *Settings) Define(k *connect.Keys) {
 		k.String(&readElsewhere, part+".converter.plugin.version", "", oneVersion).Importance("LOW")
 	}
 	k.String(&readElsewhere, "config.action.reload", "restart", "What to do when a config provider's value expires. Those of the built-in providers never do.").OneOf("none", "restart").Importance("LOW")
+	k.String(&s.Owner, confine.OwnerKey, "", "The user whose rights limit the connector. Without it, the connector belongs to the administrators.").Importance("LOW")
+	k.String(&s.OwnerLogin, confine.LoginKey, "", "The worker sets it to SCRAM if the owner has such a credential. Deleting that user then stops the connector.").Importance("LOW")
 	k.Prefixed(&s.Producer, "producer.override.", "Properties of the connector's producers.")
 	k.Prefixed(&s.Consumer, "consumer.override.", "Properties of the connector's consumers.")
 	k.Prefixed(&s.Admin, "admin.override.", "Properties of the connector's admin clients.")

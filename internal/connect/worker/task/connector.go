@@ -11,7 +11,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/connect"
-	"barnabas/internal/connect/drivers/localfs"
+	"barnabas/internal/connect/localfs"
 	connectsecret "barnabas/internal/connect/secrets"
 	"barnabas/internal/connect/worker/plugins"
 )

@@ -13,10 +13,11 @@ import (
 
 	"barnabas/client"
 	"barnabas/connect"
-	"barnabas/internal/connect/drivers/localfs"
+	"barnabas/internal/connect/localfs"
 	"barnabas/internal/connect/worker/offsets"
 	"barnabas/internal/connect/worker/plugins"
 	"barnabas/internal/httpd"
+	"barnabas/internal/services/access"
 )
 
 // Config is what a Runner needs from its worker.
@@ -30,6 +31,9 @@ type Config struct {
 	Expand func(string) (string, error)
 	// Files says which files connectors may open.
 	Files localfs.Access
+	// Access has the rights of connectors' owners. It is nil without authentication.method=KAFKA, and a
+	// connector with an owner then fails. The caller closes it after the Runner.
+	Access *access.Watcher
 	// GroupID is empty for a standalone worker.
 	GroupID string
 	// Offsets of sources are in OffsetsTopic, which the worker creates, or else in OffsetsFile.

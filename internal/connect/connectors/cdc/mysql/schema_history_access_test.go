@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"barnabas/internal/connect/drivers/localfs"
+	"barnabas/internal/connect/localfs"
 )
 
 func TestAHistoryFileOutsideTheAllowedDirectoriesIsNotRead(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"barnabas/client"
 	"barnabas/connect"
 	"barnabas/internal/clientkit/cloudclient"
-	"barnabas/internal/connect/drivers/localfs"
+	"barnabas/internal/connect/localfs"
 )
 
 // maxHistoryRecord bounds a line of a history file.

@@ -5,6 +5,7 @@
 package localfs
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -26,12 +27,26 @@ var ErrNotAllowed = errors.New("it is outside the directories that the worker's 
 type Access struct {
 	confined    bool
 	directories []string
+	// home is the base of relative paths, in place of the working directory.
+	home string
+	// refusal replaces ErrNotAllowed.
+	refusal error
 }
 
 // Within returns the Access to directories and all below them. They need not exist yet.
 func Within(directories []string) Access {
 	// os.Root cannot follow the links of /proc, such as that of /dev/stdout.
 	return Access{confined: !slices.Contains(directories, "/"), directories: directories}
+}
+
+// Home returns the Access to one directory, which is also the base of relative paths. An empty name allows
+// nothing. Other paths get the error refusal.
+func Home(directory string, refusal error) Access {
+	a := Access{confined: true, home: directory, refusal: refusal}
+	if directory != "" {
+		a.directories = []string{directory}
+	}
+	return a
 }
 
 // User is a connector that opens files by a path in its configuration.
@@ -49,6 +64,32 @@ func (a Access) Check(path string) error {
 	}
 	_, _, err := a.locate(path)
 	return err
+}
+
+// Path returns the name under which code that does not use the Access may open a path that Check allows.
+// It has no links, unless one is dangling, which makes it fail.
+func (a Access) Path(path string) (string, error) {
+	if !a.confined {
+		return path, nil
+	}
+	directory, name, err := a.locate(path)
+	if err != nil {
+		return "", err
+	}
+	for part := name; part != "."; part = filepath.Dir(part) {
+		if info, err := os.Lstat(filepath.Join(directory, part)); err == nil && info.Mode()&fs.ModeSymlink != 0 {
+			return "", a.refuse(path)
+		}
+	}
+	return filepath.Join(directory, name), nil
+}
+
+// Absolute joins a relative path to the directory of Home. It checks nothing, and follows no link.
+func (a Access) Absolute(path string) string {
+	if a.home == "" || filepath.IsAbs(path) {
+		return path
+	}
+	return filepath.Join(a.home, path)
 }
 
 // OpenFile is os.OpenFile for a path that Check allows.
@@ -76,6 +117,7 @@ func (a Access) OpenFile(path string, flag int, permissions fs.FileMode) (*os.Fi
 // Stat is os.Stat for an entry of a directory that has been opened. It fails for a link to a regular
 // file that is not allowed.
 func (a Access) Stat(path string) (fs.FileInfo, error) {
+	path = a.Absolute(path)
 	info, err := os.Lstat(path)
 	if err != nil || info.Mode()&fs.ModeSymlink == 0 {
 		return info, err
@@ -90,7 +132,7 @@ func (a Access) Stat(path string) (fs.FileInfo, error) {
 // locate returns the allowed directory that has a path, and the path's name within it. It follows links
 // itself, because os.Root refuses absolute ones, and those from one allowed directory into another.
 func (a Access) locate(path string) (directory, name string, err error) {
-	target, err := resolve(path)
+	target, err := resolve(a.Absolute(path))
 	if err != nil {
 		return "", "", err
 	}
@@ -104,7 +146,11 @@ func (a Access) locate(path string) (directory, name string, err error) {
 			return directory, name, nil
 		}
 	}
-	return "", "", connect.Fatal(&fs.PathError{Op: "open", Path: path, Err: ErrNotAllowed})
+	return "", "", a.refuse(path)
+}
+
+func (a Access) refuse(path string) error {
+	return connect.Fatal(&fs.PathError{Op: "open", Path: path, Err: cmp.Or(a.refusal, ErrNotAllowed)})
 }
 
 // resolve returns an absolute path, without links as far as they can be followed.
