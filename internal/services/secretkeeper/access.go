@@ -11,6 +11,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/clientkit/cloudclient"
+	"barnabas/internal/clientkit/serviceacl"
 	"barnabas/internal/security/preset"
 )
 
@@ -20,41 +21,9 @@ const kafkaTimeout = 10 * time.Second
 // kafkaServices returns the services with a user in Kafka. The proxy and the console log in as their callers.
 func kafkaServices() []string { return []string{connect, registry, backup, standby} }
 
-// aclsOf returns the least that a service needs. The topics of connectors are the operator's to allow.
-func (c config) aclsOf(service string) (acls []client.ACL) {
-	allow := func(resource, pattern, name string, operations ...string) {
-		for _, operation := range operations {
-			acls = append(acls, client.ACL{ResourceType: resource, PatternType: pattern, ResourceName: name,
-				Principal: "User:" + loginOf(service), Host: "*", Operation: operation, Permission: "ALLOW"})
-		}
-	}
-	ownTopic := []string{"READ", "WRITE", "CREATE", "DESCRIBE_CONFIGS"}
-	switch service {
-	case registry:
-		allow("TOPIC", "LITERAL", c.registryTopic, ownTopic...)
-		allow("TRANSACTIONAL_ID", "LITERAL", "schema-registry-"+c.registryTopic, "WRITE")
-		allow("GROUP", "LITERAL", c.registryGroup, "DESCRIBE")
-	case connect:
-		for _, topic := range c.connectTopics {
-			allow("TOPIC", "LITERAL", topic, ownTopic...)
-		}
-		allow("GROUP", "LITERAL", c.connectGroup, "READ")
-		allow("GROUP", "PREFIXED", "connect-", "READ", "DELETE") // of sinks; resetting their offsets deletes them
-		// With exactly-once sources, the leader and the tasks write in transactions.
-		allow("TRANSACTIONAL_ID", "LITERAL", "connect-cluster-"+c.connectGroup, "WRITE")
-		allow("TRANSACTIONAL_ID", "PREFIXED", c.connectGroup+"-", "WRITE")
-	case backup:
-		allow("CLUSTER", "LITERAL", "kafka-cluster", "DESCRIBE", "DESCRIBE_CONFIGS")
-		allow("TOPIC", "LITERAL", "*", "READ", "DESCRIBE_CONFIGS")
-		allow("GROUP", "LITERAL", "*", "DESCRIBE", "DESCRIBE_CONFIGS")
-		allow("TRANSACTIONAL_ID", "LITERAL", "*", "DESCRIBE")
-	case standby:
-		// Imports and the source's ACLs need ALTER, and its quotas ALTER_CONFIGS.
-		allow("CLUSTER", "LITERAL", "kafka-cluster", "ALTER", "CREATE", "ALTER_CONFIGS")
-		allow("TOPIC", "LITERAL", "*", "ALL")
-		allow("GROUP", "LITERAL", "barnabas-standby", "READ")
-	}
-	return acls
+func (c config) aclsOf(service string) []client.ACL {
+	names := serviceacl.Names{RegistryTopic: c.registryTopic, RegistryGroup: c.registryGroup, ConnectGroup: c.connectGroup, ConnectTopics: c.connectTopics}
+	return names.Of(loginOf(service))
 }
 
 // nodeClient returns the properties of a client that logs in as a node.
