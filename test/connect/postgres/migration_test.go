@@ -119,3 +119,34 @@ func TestReaderOfATableWithoutAKeyIsNamed(t *testing.T) {
 	k.start()
 	k.expect("t r 1")
 }
+
+func TestTableThatTheTriggerHasPublishedCanBeAdded(t *testing.T) {
+	t.Parallel()
+	db := server(t)
+	t.Run("restore of a schema", func(t *testing.T) {
+		k := run(t, db, twoRows, onlyT)
+		k.untilStreaming()
+		file := filepath.Join(t.TempDir(), "dump")
+		k.client("pg_dump", "-Fc", "-f", file)
+		k.client("pg_restore", "-1", "--clean", "-n", "public", "-d", k.config["database.dbname"], file)
+		k.sql("insert into t values (3)")
+		k.expect("t r 1; t r 2; t t; t c 1; t c 2; t c 3")
+	})
+	t.Run("migration", func(t *testing.T) {
+		k := run(t, db, "create publication other", onlyT)
+		k.untilStreaming()
+		k.sql(twoRows)
+		k.untilChecked()
+		k.sql("alter publication other add table public.t; alter publication dbz_publication add table public.t")
+		k.whileStopped("insert into t values (3)")
+		k.expect("t c 1; t c 2; t c 3")
+		k.expectNoSnapshot()
+	})
+	t.Run("statement that is refused", func(t *testing.T) {
+		k := run(t, db, twoRows+"create role stranger", onlyT)
+		if _, err := db.SQL(k.config["database.dbname"], "set role stranger; alter publication dbz_publication add table public.t"); err == nil {
+			t.Error("the statement has succeeded")
+		}
+		k.expectPublished("t")
+	})
+}

@@ -22,7 +22,7 @@ const (
 
 // onTrigger returns a statement that runs another with the trigger's name for %I.
 func onTrigger(statement string) string {
-	return "do $$ begin execute format('" + statement + "', (select evtname from pg_event_trigger)); end $$;"
+	return "do $$ begin execute format('" + statement + "', (select evtname from pg_event_trigger where evtevent = 'ddl_command_end')); end $$;"
 }
 
 // session opens a connection that stays open until the test ends.
@@ -61,7 +61,7 @@ func (k *task) expectNoSnapshot() {
 
 func (k *task) expectTriggers(want string) {
 	k.t.Helper()
-	if got := k.sql("select count(*) from pg_event_trigger"); got != want {
+	if got := k.sql("select count(distinct evtfoid) from pg_event_trigger"); got != want {
 		k.t.Fatalf("there are %s event triggers, want %s\n%s", got, want, &k.log)
 	}
 }

@@ -124,10 +124,13 @@ func (s *source) capturedTable(now *survey, t *table) cdc.CapturedTable {
 			entry = cmp.Or(entry, p.entries[t.root].oid)
 		}
 	}
+	own := now.members[t.oid]
+	if len(own) > 0 {
+		entry = own[0].firstEntry(entry)
+	}
 	if entry != 0 {
 		captured.Membership = fmt.Sprint(entry)
 	}
-	own := now.members[t.oid]
 	if len(own) == 0 {
 		return captured
 	}

@@ -39,6 +39,8 @@ const (
 	// nameNote is followed by the qualified name, in hexadecimal, of a table that has had it and been published since it was created
 	// empty. A partitioned table gets none, because it can get rows from an attached partition.
 	nameNote = "barnabas:name:"
+	// againNote is followed by an entry, a colon, and the entry that it has replaced without a gap.
+	againNote = "barnabas:again:"
 	// missedNote stands alone, on a table that the trigger has failed to publish.
 	missedNote = "barnabas:missed"
 
@@ -59,6 +61,16 @@ var portableEscapes = regexp.MustCompile(`(?s)^(?:[^\\]|\\[^0-9A-Za-z]|\\[dDsSwW
 // hasNote reports whether the trigger has left a note for an entry of the publication.
 func (m member) hasNote(note string, entry int64) bool {
 	return slices.Contains(strings.Fields(m.Notes), fmt.Sprint(note, entry))
+}
+
+// firstEntry returns the entry that a user's ADD TABLE has replaced by the given one, or else that one.
+func (m member) firstEntry(entry int64) int64 {
+	for note := range strings.FieldsSeq(m.Notes) {
+		if first, found := strings.CutPrefix(note, fmt.Sprintf("%s%d:", againNote, entry)); found {
+			return integer(first)
+		}
+	}
+	return entry
 }
 
 // listCondition returns the condition that a list selects a name, and a statement that fails if the server cannot evaluate it.
@@ -92,8 +104,8 @@ func (c *connector) triggerBody() (body, checks string, err error) {
 		captured = "(" + captured + " AND c.relname <> 'spatial_ref_sys')"
 	}
 	body = strings.NewReplacer("@publication", literal(c.publication), "@comment", literal(ownComment), "@slot", literal(c.slot), "@captured", captured,
-		"@missed", literal(missedNote), "@name", literal(nameNote), "@remove", c.triggerRemoval(), "@trigger_is_member", c.isMember("pg_event_trigger", "evtname"),
-		"@function_is_member", c.isMember("pg_proc", "proname"), "@trigger", quote(c.triggerName()),
+		"@missed", literal(missedNote), "@name", literal(nameNote), "@again", literal(againNote), "@remove", c.triggerRemoval(), "@members", c.memberTriggers(),
+		"@function_is_member", c.functionIsMember(),
 		"@created", literal(createdNote), "@renamed", literal(renamedNote), "@note", triggerNotes, "@is_renamed", isRenamed, "@lacks_identity", lacksIdentity).Replace(triggerTemplate)
 	return body, namespaceCheck + tableCheck, nil
 }
@@ -103,18 +115,31 @@ func (c *connector) triggerName() string {
 	return fmt.Sprintf("barnabas_%.45s_%08x", c.slot, crc32.ChecksumIEEE([]byte(c.slot)))
 }
 
-func (c *connector) triggerFunction() string { return quote("pg_catalog", c.triggerName()) + "()" }
-
-// isMember returns the condition that the trigger or its function, whose name is in a column of a catalog, belongs to an extension.
-func (c *connector) isMember(catalog, column string) string {
-	return fmt.Sprintf("EXISTS (SELECT FROM pg_depend JOIN %[1]s o ON classid = o.tableoid AND objid = o.oid WHERE deptype = 'e' AND %[2]s = %[3]s)",
-		catalog, column, literal(c.triggerName()))
+// startTriggerName is that of a second trigger, which calls the function before ALTER PUBLICATION.
+func (c *connector) startTriggerName() string {
+	return fmt.Sprintf("barnabas_%.39s_%08x_start", c.slot, crc32.ChecksumIEEE([]byte(c.slot)))
 }
 
-// triggerRemoval returns the statements that drop the trigger and its function. None of them may cascade.
+func (c *connector) triggerFunction() string { return quote("pg_catalog", c.triggerName()) + "()" }
+
+// functionIsMember returns the condition that the trigger's function belongs to an extension.
+func (c *connector) functionIsMember() string {
+	return "EXISTS (SELECT FROM pg_depend JOIN pg_proc f ON classid = f.tableoid AND objid = f.oid WHERE deptype = 'e' AND proname = " + literal(c.triggerName()) + ")"
+}
+
+// memberTriggers returns the query for the names of the function's triggers that belong to an extension.
+func (c *connector) memberTriggers() string {
+	return "SELECT evtname FROM pg_depend JOIN pg_event_trigger e ON classid = e.tableoid AND objid = e.oid JOIN pg_proc f ON f.oid = evtfoid " +
+		"WHERE deptype = 'e' AND proname = " + literal(c.triggerName())
+}
+
+// triggerRemoval returns the statements that drop the function and its triggers. Nothing may cascade.
 func (c *connector) triggerRemoval() string {
-	return fmt.Sprintf("ALTER EXTENSION plpgsql DROP EVENT TRIGGER %[1]s; DROP EVENT TRIGGER %[1]s; ALTER EXTENSION plpgsql DROP FUNCTION %[2]s; DROP FUNCTION %[2]s",
-		quote(c.triggerName()), c.triggerFunction())
+	var statements string
+	for _, name := range []string{c.startTriggerName(), c.triggerName()} {
+		statements += fmt.Sprintf("ALTER EXTENSION plpgsql DROP EVENT TRIGGER %[1]s; DROP EVENT TRIGGER %[1]s; ", quote(name))
+	}
+	return statements + fmt.Sprintf("ALTER EXTENSION plpgsql DROP FUNCTION %[1]s; DROP FUNCTION %[1]s", c.triggerFunction())
 }
 
 // triggerState is the trigger of the connector's slot.
@@ -178,26 +203,35 @@ func (s *source) triggerStatements(body string, present triggerState) string {
 	}
 	// The owner is the cluster's first superuser, so that the connector's user can be dropped. The function has the server's default
 	// privileges, because pg_upgrade would grant others although it does not copy the function. They let nobody call a trigger's function.
-	// ALWAYS includes the sessions that set session_replication_role to skip foreign keys.
 	return statements + "; DO " + literal(fmt.Sprintf(`DECLARE
 			first text := 10::regrole;
 			other regrole;
 		BEGIN
-			IF NOT %[4]s THEN
-				EXECUTE %[3]s || first;
-				FOR other IN SELECT grantee FROM pg_proc, aclexplode(proacl) WHERE oid = %[5]s::regprocedure AND grantee NOT IN (0, 10) LOOP
-					EXECUTE 'REVOKE ALL ON FUNCTION ' || %[5]s || ' FROM ' || other;
+			IF NOT %[1]s THEN
+				EXECUTE 'ALTER FUNCTION ' || %[2]s || ' OWNER TO ' || first;
+				FOR other IN SELECT grantee FROM pg_proc, aclexplode(proacl) WHERE oid = %[2]s::regprocedure AND grantee NOT IN (0, 10) LOOP
+					EXECUTE 'REVOKE ALL ON FUNCTION ' || %[2]s || ' FROM ' || other;
 				END LOOP;
-				EXECUTE 'GRANT EXECUTE ON FUNCTION ' || %[5]s || ' TO PUBLIC, ' || first;
-				ALTER EXTENSION plpgsql ADD FUNCTION %[2]s;
+				EXECUTE 'GRANT EXECUTE ON FUNCTION ' || %[2]s || ' TO PUBLIC, ' || first;
+				ALTER EXTENSION plpgsql ADD FUNCTION %[3]s;
 			END IF;
-			CREATE EVENT TRIGGER %[1]s ON ddl_command_end WHEN TAG IN ('CREATE TABLE', 'CREATE TABLE AS', 'SELECT INTO', 'ALTER TABLE',
-				'CREATE SCHEMA', 'ALTER SCHEMA', 'DROP PUBLICATION', 'DROP OWNED', 'ALTER EXTENSION') EXECUTE FUNCTION %[2]s;
-			EXECUTE %[6]s || first;
+			%[4]s
+			%[5]s
+		END`, s.functionIsMember(), literal(function), function,
+		s.createTrigger(s.startTriggerName(), "ddl_command_start WHEN TAG IN ('ALTER PUBLICATION')"),
+		s.createTrigger(s.triggerName(), `ddl_command_end WHEN TAG IN ('CREATE TABLE', 'CREATE TABLE AS', 'SELECT INTO', 'ALTER TABLE',
+			'CREATE SCHEMA', 'ALTER SCHEMA', 'ALTER PUBLICATION', 'DROP PUBLICATION', 'DROP OWNED', 'ALTER EXTENSION')`)))
+}
+
+// createTrigger returns PL/pgSQL for a block whose variable first has the owner. ALWAYS includes the sessions
+// that set session_replication_role to skip foreign keys.
+func (c *connector) createTrigger(name, event string) string {
+	return fmt.Sprintf(`IF NOT EXISTS (SELECT FROM pg_event_trigger WHERE evtname = %[2]s) THEN
+			CREATE EVENT TRIGGER %[1]s ON %[3]s EXECUTE FUNCTION %[4]s;
+			EXECUTE 'ALTER EVENT TRIGGER ' || quote_ident(%[2]s) || ' OWNER TO ' || first;
 			ALTER EVENT TRIGGER %[1]s ENABLE ALWAYS;
 			ALTER EXTENSION plpgsql ADD EVENT TRIGGER %[1]s;
-		END`, quote(s.triggerName()), function, literal("ALTER FUNCTION "+function+" OWNER TO "), s.isMember("pg_proc", "proname"), literal(function),
-		literal("ALTER EVENT TRIGGER "+quote(s.triggerName())+" OWNER TO ")))
+		END IF;`, quote(name), literal(name), event, c.triggerFunction())
 }
 
 func (s *source) dropTrigger(ctx context.Context, present triggerState) error {

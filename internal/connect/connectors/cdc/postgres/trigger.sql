@@ -8,6 +8,7 @@ DECLARE
 	entry oid;
 	note text;
 	holder int;
+	added text[];
 	-- A wait for another migration leaves half of any time limit to the statement.
 	deadline timestamptz := least(clock_timestamp() + interval '30 s',
 		statement_timestamp() + nullif(current_setting('statement_timeout')::interval, '0') / 2,
@@ -15,9 +16,9 @@ DECLARE
 BEGIN
 	IF TG_TAG = 'ALTER EXTENSION' THEN
 		-- Dropping the function with CASCADE must not reach the extension through the trigger.
-		IF @trigger_is_member AND NOT @function_is_member THEN
-			ALTER EXTENSION plpgsql DROP EVENT TRIGGER @trigger;
-		END IF;
+		WHILE NOT @function_is_member AND EXISTS (@members) LOOP
+			EXECUTE format('ALTER EXTENSION plpgsql DROP EVENT TRIGGER %I', (@members LIMIT 1));
+		END LOOP;
 		RETURN;
 	ELSIF TG_TAG LIKE 'DROP %' THEN
 		IF NOT EXISTS (SELECT FROM pg_publication WHERE pubname = @publication) THEN
@@ -29,6 +30,27 @@ BEGIN
 	WHERE p.pubname = @publication AND obj_description(p.oid, 'pg_publication') = @comment
 		AND EXISTS (SELECT FROM pg_replication_slots WHERE slot_name = @slot AND database = current_database());
 	IF NOT FOUND THEN
+		RETURN;
+	END IF;
+	-- A restore or a migration may add a table that is published already. Its entry makes way for that statement, and is
+	-- back if the statement fails. Only a query that is nothing but this statement is sure to run it.
+	IF TG_TAG = 'ALTER PUBLICATION' THEN
+		added := regexp_match(current_query(), '^\s*ALTER\s+PUBLICATION\s+("[^"]+"|\w+)\s+ADD\s+TABLE\s+(?:ONLY\s+)?((?:"[^"]+"|\w+)\.(?:"[^"]+"|\w+))[\s;]*$', 'i');
+		IF added IS NULL OR (parse_ident(added[1]))[1] <> pub.pubname THEN
+			RETURN;
+		END IF;
+		part := to_regclass(added[2]);
+		entry := (SELECT r.oid FROM pg_publication_rel r WHERE prpubid = pub.oid AND prrelid = part AND to_jsonb(r)->>'prqual' IS NULL AND to_jsonb(r)->>'prattrs' IS NULL);
+		note := (SELECT @note FROM pg_class c WHERE c.oid = part);
+		IF entry IS NULL OR strpos(note, @again || entry || ':') > 0 THEN
+			RETURN;
+		ELSIF TG_EVENT = 'ddl_command_start' AND coalesce(current_setting('barnabas.replaced_entry', true), '') = '' THEN
+			PERFORM set_config('barnabas.replaced_entry', entry::text, true), set_config('lock_timeout', '30s', true);
+			EXECUTE format('ALTER PUBLICATION %I DROP TABLE ONLY %s', pub.pubname, part);
+		ELSIF TG_EVENT = 'ddl_command_end' AND current_setting('barnabas.replaced_entry', true) <> '' THEN
+			EXECUTE format('COMMENT ON COLUMN %s.tableoid IS %L', part, concat_ws(' ', note, @again || entry || ':' || current_setting('barnabas.replaced_entry')));
+			PERFORM set_config('barnabas.replaced_entry', '', true);
+		END IF;
 		RETURN;
 	END IF;
 	FOR t IN
