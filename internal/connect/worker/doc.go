@@ -20,7 +20,7 @@
 //	metrics.go    the states and counts of connectors and tasks, under the JMX exporter's names
 //	mirror_maker.go  a dedicated MirrorMaker: one worker for each flow
 //	config.go     the properties of the connection and the group
-//	authentication.go  HTTP Basic authentication
+//	authentication.go  Kafka's logins, or HTTP Basic authentication with a file
 //	listeners.go  the properties of the REST API, and the advertised URL
 //	tls.go        which ssl.* properties the listeners use
 package worker

@@ -97,7 +97,7 @@ func (m *mirrorMaker) addFlow(flow mirrorconfig.Flow, plugins []connect.Plugin) 
 	env := m.env
 	s := httpd.NewSettings(flow.Worker)
 	env.Log = env.Log.With("flow", flow.String())
-	w := readWorker(s, flow.Worker, plugins, distributed, env)
+	w := readWorker(s, flow.Worker, plugins, mode{distributed: true}, env)
 	m.flows = append(m.flows, &mirrorFlow{Flow: flow, worker: w, log: env.Log, api: rest.New(rest.Config{Plugins: w.plugins, Loggers: w.loggers})})
 	if err := s.Finish(env.Log); err != nil {
 		return err
@@ -131,6 +131,9 @@ func (m *mirrorMaker) listen(s *httpd.Settings) (string, *http.Client, error) {
 		return fmt.Sprintf("http://mirror-maker-%d.invalid/", os.Getpid()), &http.Client{Transport: &http.Transport{DialContext: refuse}}, s.Finish(log)
 	}
 	l := readListeners(s, log)
+	if l.main.Authentication.ByService {
+		s.Fail(errors.New(methodKey + ": MirrorMaker has several clusters, so it cannot accept the logins of one; use " + extensionsKey))
+	}
 	s.Prefixed("ssl.") // the clusters' clients use them
 	if err := s.Finish(log); err != nil {
 		return "", nil, err

@@ -13,7 +13,7 @@ func TestMirrorMakerWithAuthenticationRequiresSignatures(t *testing.T) {
 	r := newRig(t, "127.0.0.1:1")
 	env := httpd.Environment{Log: slog.New(slog.DiscardHandler)}
 	p := r.properties(groupProperties)
-	w := readWorker(httpd.NewSettings(p), p, r.plugins(), distributed, env)
+	w := readWorker(httpd.NewSettings(p), p, r.plugins(), mode{distributed: true}, env)
 	flow := &mirrorFlow{worker: w, api: rest.New(rest.Config{})}
 	flow.Source = "A"
 	flow.Target = "B"

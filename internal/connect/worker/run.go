@@ -15,13 +15,13 @@ import (
 
 // RunDistributed runs a member of a group of workers until ctx ends or the worker cannot continue.
 func RunDistributed(ctx context.Context, plugins []connect.Plugin, properties map[string]string, env httpd.Environment) error {
-	return (&process{mode: distributed, env: env}).run(ctx, plugins, properties)
+	return (&process{mode: mode{distributed: true}, env: env}).run(ctx, plugins, properties)
 }
 
 // RunStandalone runs a worker without a group, with the connectors that the files describe. It fails
 // if one of them cannot be created.
 func RunStandalone(ctx context.Context, plugins []connect.Plugin, properties map[string]string, files []string, env httpd.Environment) error {
-	p := &process{mode: standalone, env: env, files: files}
+	p := &process{env: env, files: files}
 	for _, file := range files {
 		c, err := connectorconfig.ReadFile(file)
 		if err != nil {
@@ -71,6 +71,7 @@ func (p *process) run(ctx context.Context, plugins []connect.Plugin, properties 
 func (p *process) open(plugins []connect.Plugin, properties map[string]string) error {
 	s := httpd.NewSettings(properties)
 	l := readListeners(s, p.env.Log)
+	p.mode.kafkaLogins = l.main.Authentication.ByService
 	p.worker = readWorker(s, properties, plugins, p.mode, p.env)
 	if g := p.worker.config.Group; g != nil {
 		g.RequireSignatures = l.main.Authentication.Required()
@@ -83,9 +84,9 @@ func (p *process) open(plugins []connect.Plugin, properties map[string]string) e
 	}
 	w := p.worker
 	log := p.worker.loggers.Part("rest")
-	api := rest.New(rest.Config{Plugins: w.plugins, Validate: w.runner.Validate, Client: l.client, Loggers: w.loggers})
+	api := rest.New(rest.Config{Plugins: w.plugins, Validate: w.runner.Validate, Client: l.client, Loggers: w.loggers, Gate: w.gate})
 	service := httpd.Service{Name: "kafka_connect", Title: "Barnabas Connect worker", Version: p.env.Version, ContentType: rest.ContentType,
-		Routes: api.Routes(), Ready: api.Ready}
+		Routes: api.Routes(), Ready: api.Ready, Authenticate: api.Authenticate}
 	w.addMetrics(&service, nil)
 	if l.admin == nil && !l.noAdmin {
 		service.Routes = append(service.Routes, api.AdminRoutes()...)
@@ -111,7 +112,7 @@ func (p *process) open(plugins []connect.Plugin, properties map[string]string) e
 		return err
 	}
 	api.Attach(w.Herder)
-	if l.byDefault && p.mode == distributed {
+	if l.byDefault && p.mode.distributed {
 		log.Warn("the REST API is on loopback, so workers on other machines cannot share this group; set listeners for that", "url", url)
 	}
 	if p.env.Listening != nil {

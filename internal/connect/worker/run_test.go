@@ -251,7 +251,7 @@ func TestEmbeddedWorkersShareAProcess(t *testing.T) {
 		delete(p, "listeners")
 		log := slog.New(slog.NewTextHandler(&r.log, nil))
 		s := httpd.NewSettings(p)
-		w := readWorker(s, p, r.plugins(), distributed, httpd.Environment{Log: log})
+		w := readWorker(s, p, r.plugins(), mode{distributed: true}, httpd.Environment{Log: log})
 		if err := s.Finish(log); err != nil {
 			t.Fatal(err)
 		}

@@ -34,7 +34,7 @@ func newStallRig(t *testing.T) stallRig {
 		connect.Plugin{Name: "test.FaultySink", New: func() connect.Configurable { return &faultySink{faults: f} }})
 	properties := r.properties(groupProperties, "task.shutdown.graceful.timeout.ms=200")
 	w, err := r.launch(func(ctx context.Context, env httpd.Environment) error {
-		p := &process{mode: distributed, env: env}
+		p := &process{mode: mode{distributed: true}, env: env}
 		p.env.Listening = func([]string) {
 			p.worker.runner.Now = f.now
 			p.worker.runner.StallCheck = 10 * time.Millisecond

@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/connect/worker/store"
 	"barnabas/internal/connect/worker/task"
 	"barnabas/internal/httpd"
+	"barnabas/internal/services/access"
 )
 
 // Worker is a worker without listeners.
@@ -27,12 +28,17 @@ type Worker struct {
 	runner  *task.Runner
 	loggers *rest.Loggers
 	config  herder.Config
-	joined  atomic.Bool // set after Herder, for scrapes that come earlier
+	gate    *access.Gate // nil without authentication.method=KAFKA
+	joined  atomic.Bool  // set after Herder, for scrapes that come earlier
 }
 
-type mode bool
-
-const distributed, standalone mode = true, false
+// mode says how a worker runs.
+type mode struct {
+	// distributed makes it a member of a group.
+	distributed bool
+	// kafkaLogins is true with authentication.method=KAFKA.
+	kafkaLogins bool
+}
 
 // readWorker returns a worker that has no herder yet. Mistakes are recorded in s.
 func readWorker(s *httpd.Settings, properties map[string]string, all []connect.Plugin, m mode, env httpd.Environment) *Worker {
@@ -43,7 +49,10 @@ func readWorker(s *httpd.Settings, properties map[string]string, all []connect.P
 	// NewSettings has reported a mistake in the providers.
 	providers, _ := provider.Configure(func(name string) string { return properties[name] }, os.Environ())
 	tasks := task.Config{Settings: s, Connection: w.config.Connection, Expand: providers.Expand, Log: w.loggers.Part("task")}
-	if m == distributed {
+	if m.kafkaLogins {
+		tasks.Access = w.openGate(s)
+	}
+	if m.distributed {
 		g := readGroup(s)
 		w.config.Group = g
 		tasks.GroupID = g.ID
@@ -65,6 +74,17 @@ func readWorker(s *httpd.Settings, properties map[string]string, all []connect.P
 	}
 	s.Fail(err)
 	return w
+}
+
+// openGate starts to follow Kafka's ACLs. It returns nil after a mistake, which it records in s.
+func (w *Worker) openGate(s *httpd.Settings) *access.Watcher {
+	var err error
+	w.gate, err = access.OpenGate(access.ReadConfig(s, w.config.Connection), w.loggers.Part("rest"))
+	if err != nil {
+		s.Fail(err)
+		return nil
+	}
+	return w.gate.Watcher
 }
 
 func withVersion(all []connect.Plugin, version string) (versioned []connect.Plugin) {
@@ -93,9 +113,12 @@ func (w *Worker) Run(ctx context.Context) error {
 	return errors.Join(w.Herder.Run(ctx), w.close())
 }
 
-func (w *Worker) close() error {
-	if w.runner == nil {
-		return nil
+func (w *Worker) close() (err error) {
+	if w.runner != nil {
+		err = w.runner.Close()
 	}
-	return w.runner.Close()
+	if w.gate != nil {
+		err = errors.Join(err, w.gate.Close())
+	}
+	return err
 }

@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/connect/worker/plugins"
 	"barnabas/internal/httpd"
 	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/services/access"
 )
 
 // ContentType is that of all requests and responses.
@@ -24,6 +25,8 @@ type Config struct {
 	// Client forwards requests.
 	Client  *http.Client
 	Loggers *Loggers
+	// Gate is nil without authentication.method=KAFKA. Whoever reaches a route is then an administrator.
+	Gate *access.Gate
 }
 
 // API serves the requests of one worker.
@@ -46,10 +49,13 @@ func (a *API) Attach(h herder.Herder) {
 
 // Ready returns why the worker cannot do its work now, or nil.
 func (a *API) Ready() error {
-	if chans.IsClosed(a.attached) {
-		return a.herder.Health()
+	if !chans.IsClosed(a.attached) {
+		return herder.ErrStarting
 	}
-	return herder.ErrStarting
+	if err := a.herder.Health(); err != nil || a.Gate == nil {
+		return err
+	}
+	return a.Gate.Ready()
 }
 
 // route returns a Route for "METHOD", a path and a handler. A nil body or response means none.
