@@ -72,6 +72,8 @@ func (r *review) checkACL(a acl.ACL) {
 		reason = "their hosts are CIDR blocks, which match no client before Apache Kafka 4.4."
 	case !isCIDR && (strings.Contains(a.Host, "%") || (block.Addr().Is6() && block.Addr().IsLinkLocalUnicast())):
 		reason = "Barnabas ignores the zone of an address, such as %eth0, and Apache Kafka compares it."
+	case acl.PortableHost(a.Host) != a.Host: // No request shows whether a node is 4.4.0 or 4.4.1.
+		reason = "Barnabas matches an address in any spelling, such as ::1, and Apache Kafka does so only since 4.4.1."
 	default:
 		return
 	}

@@ -33,9 +33,10 @@ func TestHostsThatBeginToMatch(t *testing.T) {
 		host               string
 		before44, starting bool // whether it is listed for releases before 4.4, and starting with it
 	}{
-		{"*", false, false}, {"192.0.2.1", false, false}, {"0:0:0:0:0:0:0:1", false, false}, {"::1", false, false},
+		{"*", false, false}, {"192.0.2.1", false, false}, {"0:0:0:0:0:0:0:1", false, false},
 		{"host.example", false, false}, {"192.0.2.0/33", false, false}, {"169.254.0.1", false, false},
 		{"192.0.2.0/24", true, false}, {"192.000.2.1/32", true, false}, {"2001:db8::/32", true, false},
+		{"::1", true, true}, {"::ffff:192.0.2.1", true, true}, {"192.000.2.1", true, true},
 		{"fe80:0:0:0:0:0:0:1", true, true}, {"fe80:0:0:0:0:0:0:1%2", true, true}, {"192.0.2.1%2", true, true},
 	} {
 		for level, listed := range map[kafka.MetadataVersion]bool{21: test.before44, kafka.LatestMetadataVersion: test.starting} {

@@ -75,7 +75,11 @@ func TestHosts(t *testing.T) {
 	}{
 		{"*", "::1", true},
 		{"10.0.0.1", "10.0.0.1", true}, {"10.0.0.1", "::ffff:10.0.0.1", true}, {"10.0.0.1", "10.0.0.2", false},
-		{"0:0:0:0:0:0:0:1", "::1", true}, {"::1", "::1", false}, {"localhost", "127.0.0.1", false},
+		{"0:0:0:0:0:0:0:1", "::1", true}, {"::1", "::1", true}, {"localhost", "127.0.0.1", false},
+		{"2001:DB8:0::0001", "2001:db8::1", true}, {"2001:db8::1", "2001:db8::2", false}, {"fe80::1%eth1", "fe80::1%eth0", true},
+		{"::ffff:10.0.0.1", "10.0.0.1", true}, {"::ffff:a00:1", "10.0.0.1", true}, {"::10.0.0.1", "10.0.0.1", false},
+		{"010.0.0.0001", "10.0.0.1", true}, {"010.0.0.1", "8.0.0.1", false}, {"::ffff:010.0.0.1", "10.0.0.1", true},
+		{"10.1", "10.0.0.1", false}, {"266.0.0.1", "10.0.0.1", false}, {"+10.0.0.1", "10.0.0.1", false}, {"[::1]", "::1", false},
 		{"10.0.0.0/8", "10.255.255.255", true}, {"10.0.0.0/8", "11.0.0.0", false}, {"10.1.2.3/8", "10.0.0.0", true},
 		{"010.0.0.0/08", "10.0.0.1", true}, {"0.0.0.0/0", "::1", false}, {"10.0.0.0/99", "10.0.0.0", false},
 		{"2001:db8::/32", "2001:db8:1::1", true}, {"2001:db8::/32", "2001:db9::1", false}, {"::/0", "10.0.0.1", false},
@@ -97,12 +101,15 @@ func TestHosts(t *testing.T) {
 }
 
 func FuzzHost(f *testing.F) {
-	for _, seed := range []string{"10.0.0.0/8", "::/0", "[::1]/128", "1.2.3.4", "fe80::1%2", "/"} {
+	for _, seed := range []string{"10.0.0.0/8", "::/0", "[::1]/128", "1.2.3.4", "fe80::1%2", "/", "::ffff:010.0.0.1"} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, host string) {
 		if h := parseHosts(host); h.all != (host == "*") || (h.block.IsValid() && !h.contains(h.block.Addr())) {
 			t.Errorf("%q: %+v", host, h)
+		}
+		if portable := PortableHost(host); parseHosts(portable) != parseHosts(host) {
+			t.Errorf("%q matches other clients than %q", portable, host)
 		}
 	})
 }

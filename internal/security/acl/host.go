@@ -13,9 +13,8 @@ type hosts struct {
 	block netip.Prefix
 }
 
-// parseHosts reads the host of an ACL. Apache Kafka compares a single address as text, so a
-// host name or an abbreviated IPv6 address matches no client. The same holds here, because
-// the brokers of a mixed cluster must agree.
+// parseHosts reads the host of an ACL. A single address matches in any spelling, as in Apache Kafka
+// since 4.4.1. A host name matches no client.
 func parseHosts(host string) hosts {
 	if host == Wildcard {
 		return hosts{all: true}
@@ -27,12 +26,42 @@ func parseHosts(host string) hosts {
 		}
 		return hosts{block: block}
 	}
-	text, _, _ := strings.Cut(host, "%")
-	address, err := netip.ParseAddr(text)
-	if err != nil || hostText(address) != text {
+	address, ok := parseAddress(host)
+	if !ok {
 		return hosts{}
 	}
 	return hosts{block: netip.PrefixFrom(address, address.BitLen())}
+}
+
+// parseAddress returns a normalized address. Like Java and unlike netip, it accepts leading zeros
+// in the numbers of an IPv4 address, also at the end of an IPv6 address, and reads them as decimal.
+func parseAddress(host string) (netip.Addr, bool) {
+	text, _, _ := strings.Cut(host, "%")
+	if strings.Contains(text, ".") {
+		start := strings.LastIndexByte(text, ':') + 1
+		numbers := strings.Split(text[start:], ".")
+		for i, number := range numbers {
+			if n, err := strconv.ParseUint(number, 10, 8); err == nil {
+				numbers[i] = strconv.FormatUint(n, 10)
+			}
+		}
+		text = text[:start] + strings.Join(numbers, ".")
+	}
+	address, err := netip.ParseAddr(text)
+	return normalize(address), err == nil
+}
+
+// PortableHost returns the spelling of an address that also matches on brokers which compare hosts as
+// text: Apache Kafka up to 4.4.0, and Barnabas up to 0.5. It returns any other host unchanged.
+func PortableHost(host string) string {
+	address, ok := parseAddress(host)
+	if !ok || strings.Contains(host, "/") {
+		return host
+	}
+	if _, zone, hasZone := strings.Cut(host, "%"); hasZone {
+		return hostText(address) + "%" + zone
+	}
+	return hostText(address)
 }
 
 // HostBlock returns the addresses that the host of an ACL matches. The result is invalid for the
