@@ -1,12 +1,8 @@
 package adminops
 
 import (
-	"slices"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
-	"barnabas/client"
 	"barnabas/internal/protocol/adminconn"
 )
 
@@ -41,20 +37,4 @@ func ParseOperation(text string) string {
 		}
 	}
 	return "UNKNOWN"
-}
-
-// CheckNewACL finds the mistakes of an ACL. Kafka creates ACLs one by one, so check all beforehand.
-func CheckNewACL(a client.ACL) error {
-	supported := SupportedOperations(a.ResourceType)
-	switch kind, name, _ := strings.Cut(a.Principal, ":"); {
-	case kind == "" || name == "":
-		return Refuse(kerr.InvalidRequest, "A principal has the form Type:name, such as User:alice.")
-	case a.ResourceName == "" || a.Host == "":
-		return Refuse(kerr.InvalidRequest, "An ACL needs a resource name and a host; * stands for all.")
-	case a.ResourceName == "*" && a.PatternType == "PREFIXED":
-		return Refuse(kerr.InvalidRequest, "The prefix * matches only names that begin with *. For all resources, use the exact name *.")
-	case !slices.Contains(supported, a.Operation):
-		return Refuse(kerr.InvalidRequest, "A resource of type %s has only the operations %s.", a.ResourceType, strings.Join(supported, ", "))
-	}
-	return nil
 }

@@ -8,7 +8,8 @@
 //	hanging.go       transactions that no coordinator knows
 //	topics.go        internal topics; waiting until the brokers show a change
 //	replicas.go      the replication factor of a service's topics
-//	acl_names.go     the ACL operations of resources and roles; the check of a new ACL
+//	acl_names.go     the ACL operations of resources and roles
+//	acl_checks.go    new ACLs and user names that can never match
 //	users.go         changes of SCRAM credentials
 //	partitions.go    the order and the leaders of partitions
 //	restoring.go     topics that a restore holds, for which a call would wait

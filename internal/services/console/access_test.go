@@ -34,6 +34,8 @@ func TestACLsAreMergedAndDeletedExactly(t *testing.T) {
 	r.refuses(400, "LITERAL or PREFIXED", "DELETE", "/api/acls", acl(func(a *access.ACL) { a.PatternType = "ANY" }, "READ"))
 	r.refuses(400, "not an operation", "DELETE", "/api/acls", acl(nil, "ANY"))
 	r.refuses(400, "only the operations", "POST", "/api/acls", append(acl(nil, "ALTER"), acl(nil, "CLUSTER_ACTION")...))
+	r.refuses(400, "names are not resolved", "POST", "/api/acls", acl(func(a *access.ACL) { a.Host = "localhost" }, "READ"))
+	r.refuses(400, "spaces around it", "PUT", "/api/users", access.Password{Name: "bob ", Password: "p", Credentials: []access.Credential{{Mechanism: "SCRAM-SHA-256"}}})
 	r.refuses(400, "Type:name", "POST", "/api/acls", acl(func(a *access.ACL) { a.Principal = "a" }, "READ"))
 	rows := func(first, second int) func() bool {
 		return func() bool {

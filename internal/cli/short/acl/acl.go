@@ -1,5 +1,5 @@
 // Package acl is the command "barnabas acl". scope.go reads the options that its subcommands share,
-// and doubts.go finds what in them matches nothing.
+// and doubts.go finds what in them probably matches nothing.
 package acl
 
 import (
@@ -38,7 +38,7 @@ func Command() short.Command {
 		}, {
 			Name:  "create",
 			About: "allow or deny operations on resources",
-			Help:  "It creates an ACL for each combination of principal, resource, operation and host, and warns of a name that matches nothing. " + principalHelp,
+			Help:  "It creates an ACL for each combination of principal, resource, operation and host, and refuses one that can never match. " + principalHelp,
 			Examples: []string{"barnabas acl create alice --allow read,describe --topic orders",
 				"barnabas acl create billing --consumer --topic orders --group billing", "barnabas acl create shop --producer --topic shop- --prefixed"},
 			Args:    []short.Arg{{Name: "PRINCIPAL", Many: true}},

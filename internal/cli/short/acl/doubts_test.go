@@ -5,46 +5,41 @@ import (
 	"testing"
 )
 
-func TestOnlyWhatMatchesNothingIsDoubted(t *testing.T) {
-	principal := func(name string) scope { return scope{principals: []string{name}} }
-	host := func(name string) scope { return scope{hosts: []string{name}} }
-	named := func(kind, name, pattern string) scope {
-		return scope{resources: []resource{{kind: kind, name: name}}, pattern: pattern}
-	}
-	for _, c := range []struct {
-		scope scope
-		want  string // a part of the only warning, or "" for none
-	}{
-		{scope: principal("User:app")},
-		{scope: principal("User:*")},
-		{scope: principal("User:CN=app,OU=Human Resources,O=Example")},
-		{scope: principal(`User:CN=*.example.com,O=Example\, Inc.`)},
-		{scope: principal("User:spiffe://example.com/app")},
-		{scope: principal("user:app"), want: "Write User:app."},
-		{scope: principal("User:app,other"), want: "put spaces between them"},
-		{scope: principal("User:app,User:other"), want: "put spaces between them"},
-		{scope: principal("User:CN=app,User:CN=other"), want: "put spaces between them"},
-		{scope: principal("User:CN=app, O=Example"), want: "the same spaces"},
-		{scope: principal("spiffe://example.com/app"), want: "write User:spiffe://example.com/app."},
-		{scope: principal("User:app-*"), want: "has no patterns"},
-		{scope: named("TOPIC", "hr-pay", "LITERAL")},
-		{scope: named("TOPIC", "*", "LITERAL")},
-		{scope: named("TOPIC", ".", "PREFIXED")},
-		{scope: named("GROUP", "any name/at all", "LITERAL")},
-		{scope: named("TOPIC", "hr-*", "LITERAL"), want: "write hr- without the * and add --prefixed"},
-		{scope: named("TOPIC", "hr-*", "PREFIXED"), want: "matches no topic"},
-		{scope: named("TOPIC", "hr-.*", "LITERAL"), want: "--prefixed makes a name a prefix"},
-		{scope: named("TOPIC", "hr pay", "LITERAL"), want: "matches no topic"},
-		{scope: named("GROUP", "hr-*", "LITERAL"), want: "--prefixed"},
-		{scope: host("10.0.0.1")},
-		{scope: host("10.0.0.0/8")},
-		{scope: host("0:0:0:0:0:0:0:1")},
-		{scope: host("localhost"), want: "names are not resolved"},
-		{scope: host("::1"), want: "all eight groups"},
+func TestOnlyUnlikelyPrincipalsAreDoubted(t *testing.T) {
+	// The values are a part of the only warning, or "" for none.
+	for principal, want := range map[string]string{
+		"User:app": "",
+		"User:*":   "",
+		"User:CN=app,OU=Human Resources,O=Example": "",
+		`User:CN=*.example.com,O=Example\, Inc.`:   "",
+		"User:spiffe://example.com/app":            "",
+		"User:app,other":                           "put spaces between them",
+		"User:app,User:other":                      "put spaces between them",
+		"User:CN=app,User:CN=other":                "put spaces between them",
+		"User:CN=app, O=Example":                   "the same spaces",
+		"spiffe://example.com/app":                 "write User:spiffe://example.com/app.",
 	} {
-		got := c.scope.doubts()
-		if len(got) != min(len(c.want), 1) || !strings.Contains(strings.Join(got, ""), c.want) {
-			t.Errorf("%+v: %q, want %q", c.scope, got, c.want)
+		got := scope{principals: []string{principal}}.doubts()
+		if len(got) != min(len(want), 1) || !strings.Contains(strings.Join(got, ""), want) {
+			t.Errorf("%s: %q, want %q", principal, got, want)
+		}
+	}
+}
+
+func TestANameThatNoTopicCanHaveIsDoubted(t *testing.T) {
+	for _, c := range []struct {
+		kind, name, pattern string
+		warnings            int
+	}{
+		{kind: "TOPIC", name: "hr-pay", pattern: "LITERAL"},
+		{kind: "TOPIC", name: "*", pattern: "LITERAL"},
+		{kind: "TOPIC", name: ".", pattern: "PREFIXED"},
+		{kind: "GROUP", name: "any name/at all", pattern: "LITERAL"},
+		{kind: "TOPIC", name: "hr pay", pattern: "LITERAL", warnings: 1},
+	} {
+		got := scope{resources: []resource{{kind: c.kind, name: c.name}}, pattern: c.pattern}.doubts()
+		if len(got) != c.warnings {
+			t.Errorf("%+v: %q", c, got)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/cli/short"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/protocol/adminconn"
+	"barnabas/internal/security/acl"
 )
 
 func scopeOptions() []short.Option {
@@ -60,6 +61,9 @@ func scopeOf(c *short.Call) (scope, error) {
 	}
 	var hostsErr, resourcesErr, rulesErr error
 	s.hosts, hostsErr = c.List("host")
+	for i, host := range s.hosts {
+		s.hosts[i] = acl.PortableHost(host)
+	}
 	s.resources, resourcesErr = resourcesOf(c)
 	s.rules, rulesErr = rulesOf(c)
 	return s, cmp.Or(hostsErr, resourcesErr, rulesErr)
@@ -136,7 +140,7 @@ func (s scope) filters() (all []client.ACLFilter) {
 func (s scope) includes(a client.ACL) bool {
 	anyRule := len(s.rules) == 0 && len(s.roles) == 0
 	return (len(s.principals) == 0 || slices.Contains(s.principals, a.Principal)) &&
-		(len(s.hosts) == 0 || slices.Contains(s.hosts, a.Host)) &&
+		(len(s.hosts) == 0 || slices.Contains(s.hosts, acl.PortableHost(a.Host))) &&
 		(anyRule || slices.Contains(s.rulesFor(a.ResourceType), rule{permission: a.Permission, operation: a.Operation}))
 }
 

@@ -1,8 +1,11 @@
 package scenarios
 
 import (
+	"errors"
+	"strings"
 	"testing"
 
+	"barnabas/client"
 	"barnabas/internal/cli/short"
 )
 
@@ -73,15 +76,56 @@ func TestACLsNeedAnAuthorizer(t *testing.T) {
 	s.expect(short.ExitFailed, "acl create a --producer -t t", "no authorizer")
 }
 
-func TestADenialThatMatchesNobodyIsCreatedWithAWarning(t *testing.T) {
+func TestWhatCanNeverMatchIsRefusedButCanBeDeleted(t *testing.T) {
 	s := startSecured(t)
-	for arguments, warning := range map[string]string{
-		"app --deny write --topic hr-*":         "add --prefixed",
-		"user:app --deny write --topic hr-pay":  "Write User:app",
-		"app,other --deny write --topic hr-pay": "one principal",
+	for _, c := range []struct{ principal, topic, host, reason string }{
+		{principal: "User:nix", topic: "hr-*", host: "*", reason: "give hr- as a prefixed name"},
+		{principal: "user:nix", topic: "hr-pay", host: "*", reason: "Write User:nix"},
+		{principal: "User:nix", topic: "hr-pay", host: "localhost", reason: "names are not resolved"},
 	} {
-		s.expect(0, "acl create "+arguments, "DENY WRITE", "Warning: ", warning)
-		s.await(0, "acl delete -y "+arguments, "delete 1 ACL on", "!Warning")
+		arguments := c.principal + " --deny write --topic " + c.topic + " --host " + c.host
+		s.expect(short.ExitUsage, "acl create "+arguments, c.reason)
+		s.expect(short.ExitNotFound, "acl delete -y "+arguments)
+		storeDenial(t, s, client.ACL{Principal: c.principal, ResourceName: c.topic, Host: c.host})
+		s.await(0, "acl delete -y "+arguments, "delete 1 ACL on")
 	}
+	s.expect(short.ExitUsage, "user create nix* --password p", "no patterns")
+}
+
+// storeDenial denies writing to a topic through the protocol, which checks only what Apache Kafka checks.
+func storeDenial(t *testing.T, s session, a client.ACL) {
+	t.Helper()
+	properties := client.Properties{"bootstrap.servers": s.address}
+	for _, word := range s.login {
+		if key, value, ok := strings.Cut(word, "="); ok {
+			properties[key] = value
+		}
+	}
+	admin, err := client.NewAdmin(properties)
+	if err != nil {
+		t.Fatal(err)
+	}
+	a.ResourceType = "TOPIC"
+	a.PatternType = "LITERAL"
+	a.Operation = "WRITE"
+	a.Permission = "DENY"
+	if err := errors.Join(admin.CreateACLs(t.Context(), a), admin.Close()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestAHostIsStoredAsEveryBrokerMatchesItAndFoundInAnySpelling(t *testing.T) {
+	s := startSecured(t)
+	s.expect(0, "acl create six --deny write --topic six --host 2001:DB8::1", "WRITE 2001:db8:0:0:0:0:0:1", "!Warning")
+	storeDenial(t, s, client.ACL{Principal: "User:six", ResourceName: "six", Host: "2001:db8:0::1"})
+	s.await(0, "acl list six", "2001:db8:0::1", "2001:db8:0:0:0:0:0:1")
+	s.expect(short.ExitNotFound, "acl delete six --host 2001:db8::2 -y")
+	s.expect(0, "acl delete six --host 2001:db8::1 -y", "delete 2 ACLs on")
+}
+
+func TestAnUnlikelyPrincipalGetsAWarning(t *testing.T) {
+	s := startSecured(t)
+	s.expect(0, "acl create app,other --deny write --topic hr-pay", "DENY WRITE", "Warning: ", "one principal")
+	s.await(0, "acl delete -y app,other", "delete 1 ACL on", "!Warning")
 	s.expect(0, "acl create CN=app,O=hr --deny write --topic hr- --prefixed", "DENY WRITE", "!Warning")
 }

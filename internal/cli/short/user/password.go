@@ -53,6 +53,9 @@ func updateCommand() short.Command {
 }
 
 func create(c *short.Call) error {
+	if err := adminops.CheckUserName(c.Args[0]); err != nil {
+		return short.WithExit(short.ExitUsage, err)
+	}
 	credentials, err := credentialsOf(c, nil)
 	if err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/httpd"
 	"barnabas/internal/protocol/adminconn"
+	"barnabas/internal/security/acl"
 	"barnabas/internal/services/console/backend"
 )
 
@@ -142,8 +143,9 @@ func readBindings(r *backend.Request) (bindings []client.ACL, err error) {
 
 func createACLs(r *backend.Request) (any, error) {
 	bindings, err := readBindings(r)
-	for _, b := range bindings {
+	for i, b := range bindings {
 		err = cmp.Or(err, adminops.CheckNewACL(b))
+		bindings[i].Host = acl.PortableHost(b.Host)
 	}
 	if err != nil {
 		return nil, err

@@ -79,12 +79,16 @@ func setPassword(r *backend.Request, p Password) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if p.Create {
-		if existing, err := describeUsers(r, p.Name); err != nil {
+	existing, err := describeUsers(r, p.Name)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(existing) == 0:
+		if err := adminops.CheckUserName(p.Name); err != nil {
 			return nil, err
-		} else if len(existing) > 0 {
-			return nil, httpd.Errorf(409, "The user %q exists. Change its password in the list.", p.Name)
 		}
+	case p.Create:
+		return nil, httpd.Errorf(409, "The user %q exists. Change its password in the list.", p.Name)
 	}
 	return nil, adminops.AlterCredentials(r.Context(), r.Admin, changes)
 }
