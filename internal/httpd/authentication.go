@@ -1,21 +1,15 @@
 package httpd
 
 import (
-	"crypto/md5"
-	"crypto/sha256"
-	"crypto/subtle"
-	"encoding/hex"
+	"cmp"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"os"
 	"slices"
 	"strings"
 
 	"barnabas/internal/base/posix"
-	"barnabas/internal/base/properties"
-	"barnabas/internal/base/textfile"
 	"barnabas/internal/security/credentials/jaas"
 	"barnabas/internal/security/credentials/keystore"
 )
@@ -31,12 +25,17 @@ type Authentication struct {
 	Users *Users
 	// ByService is true if Service.Authenticate checks the credentials.
 	ByService bool
+	// MetricsUsers may request /metrics without the service's check. They are nil unless ByService is true.
+	MetricsUsers *Users
 	// OpenPaths need no credentials. One that ends in /* stands for all paths below it.
 	OpenPaths []string
 }
 
 // Required reports whether requests need credentials.
 func (a Authentication) Required() bool { return a.Users != nil || a.ByService }
+
+// File returns the users that come from a file, or nil.
+func (a Authentication) File() *Users { return cmp.Or(a.Users, a.MetricsUsers) }
 
 // IsOpen reports whether the path of a URL needs no credentials.
 func (a Authentication) IsOpen(u *url.URL) bool {
@@ -58,43 +57,6 @@ func (a Authentication) IsOpen(u *url.URL) bool {
 
 // Challenge is the WWW-Authenticate header of a response with status 401.
 const Challenge = `Basic realm="Barnabas", charset="UTF-8"`
-
-// Users is the content of a file of users. It is immutable.
-type Users struct{ byName map[string]user }
-
-type user struct {
-	// digest is the SHA-256 of the password or, if md5 is true, of its MD5.
-	digest  [sha256.Size]byte
-	md5     bool
-	allowed bool // has one of the required roles
-	// onlyMetrics limits the user to /metrics.
-	onlyMetrics bool
-}
-
-// Check returns nil, or an Error with status 401 or 403. Its time and its message do not
-// depend on whether the user exists.
-func (u *Users) Check(r *http.Request) *Error {
-	name, password, ok := r.BasicAuth()
-	if !ok {
-		return Errorf(401, "The request needs a user name and a password (HTTP Basic authentication).")
-	}
-	found, known := u.byName[name]
-	short := md5.Sum([]byte(password))
-	given := sha256.Sum256([]byte(password))
-	givenMD5 := sha256.Sum256(short[:])
-	if found.md5 {
-		given = givenMD5
-	}
-	switch {
-	case subtle.ConstantTimeCompare(given[:], found.digest[:]) != 1 || !known:
-		return Errorf(401, "The user name or the password is wrong.")
-	case !found.allowed:
-		return Errorf(403, "The user has none of the roles in authentication.roles.")
-	case found.onlyMetrics && r.URL.EscapedPath() != "/metrics":
-		return Errorf(403, "The user may request only /metrics.")
-	}
-	return nil
-}
 
 // ReadAuthentication reads the authentication.* keys. serviceMethods, unless empty, are the values
 // of authentication.method that leave the check to the service.
@@ -120,7 +82,7 @@ func ReadAuthentication(s *Settings, serviceMethods ...string) (a Authentication
 		}
 	default:
 		a.ByService = true
-		s.Refuse(UsersFileKey, "it needs authentication.method=BASIC")
+		a.MetricsUsers = readMetricsUsers(s)
 		s.Refuse("authentication.roles", "it needs authentication.method=BASIC", "**")
 	}
 	a.OpenPaths = s.List("authentication.skip.paths", "")
@@ -163,71 +125,16 @@ func jaasFileOfEnvironment() string {
 	return ""
 }
 
-// ReadUsers reads lines "NAME: PASSWORD,ROLE,..." as Jetty does. A user needs one of the given
-// roles, where * is any role and ** needs none. With nil roles the whole value is the password, as
-// in Kafka Connect. Errors quote nothing from the file.
-func ReadUsers(path string, roles []string) (*Users, error) {
-	text, err := keystore.ReadFile(path)
-	if err != nil {
-		return nil, err
-	}
-	list, err := properties.Parse(text)
-	if invalid, ok := errors.AsType[*textfile.LineError](err); ok {
-		return nil, fmt.Errorf("%s: %w", path, invalid)
-	}
-	if err != nil || len(list) == 0 {
-		return nil, fmt.Errorf("%s must be a properties file with at least one user", path)
-	}
-	u := &Users{byName: map[string]user{}}
-	for name, value := range properties.Map(list) {
-		u.byName[name], err = parseUser(value, roles)
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", path, err)
-		}
-	}
-	return u, nil
-}
-
-func parseUser(value string, roles []string) (user, error) {
-	u := user{allowed: true}
-	password := value
-	if roles != nil {
-		fields := strings.Split(value, ",")
-		password = strings.TrimSpace(fields[0])
-		u.allowed = slices.Contains(roles, "**") || slices.ContainsFunc(fields[1:], func(role string) bool {
-			role = strings.TrimSpace(role)
-			return role != "" && (slices.Contains(roles, "*") || slices.Contains(roles, role))
-		})
-		if strings.HasPrefix(password, "OBF:") || strings.HasPrefix(password, "CRYPT:") {
-			return u, errors.New("OBF: and CRYPT: passwords are not supported")
-		}
-		if text, hashed := strings.CutPrefix(password, "MD5:"); hashed {
-			sum, err := hex.DecodeString(text)
-			if err != nil || len(sum) != md5.Size {
-				return u, errors.New("an MD5: password must have 32 hexadecimal digits")
-			}
-			u.md5 = true
-			password = string(sum)
-		}
-	}
-	if password == "" {
-		return u, errors.New("a user has no password")
-	}
-	u.digest = sha256.Sum256([]byte(password))
-	return u, nil
-}
-
 // authenticate checks a request's credentials, before its body is read.
 func (s *Server) authenticate(r *Request) error {
 	a := s.config.Authentication
 	switch {
 	case r.route != nil && r.route.Open, a.IsOpen(r.URL):
 		return nil
+	case a.MetricsUsers != nil && r.URL.EscapedPath() == metricsPath && a.MetricsUsers.Check(r.Request) == nil:
+		return nil
 	case a.ByService:
 		return s.service.Authenticate(r)
 	}
-	if refusal := a.Users.Check(r.Request); refusal != nil {
-		return refusal
-	}
-	return nil
+	return a.Users.Authenticate(r)
 }

@@ -14,13 +14,16 @@
 //  3. No read or write waits for a client without a deadline.
 //  4. A web page cannot use a service unless its origin is allowed: other origins are refused,
 //     and so are foreign host names on a loopback listener (DNS rebinding).
+//  5. Each request to a route with a Change gets a line in the audit log's format, at any log level.
 //
 // Files:
 //
 //	settings.go     reading a service's properties
 //	config.go       the keys that all services share
 //	tls.go          key stores and trust stores
-//	authentication.go  HTTP Basic authentication
+//	authentication.go  the methods, and the paths that need none
+//	users.go           HTTP Basic authentication with a file of users
+//	users_reload.go    following that file
 //	metrics_users.go   users who may request only /metrics
 //	server.go       a service's start and stop
 //	sockets.go      listeners, their limits and the graceful stop
@@ -32,5 +35,6 @@
 //	response.go     responses, errors and streams
 //	gather.go       one write for a response of medium size
 //	observe.go      metrics and the access log
+//	audit.go        the line of a change
 //	openapi.go      the OpenAPI document
 package httpd

@@ -30,3 +30,21 @@ func TestAMetricsUserGetsNothingElse(t *testing.T) {
 		t.Errorf("a misspelled user: %v", err)
 	}
 }
+
+func TestAFileBesideTheServicesMethodOpensOnlyTheMetrics(t *testing.T) {
+	service := Service{Name: "test", Authenticate: func(r *Request) error {
+		if r.Header.Get("Authorization") != basic("ann:own") {
+			return Errorf(401, "Unknown.")
+		}
+		return nil
+	}}
+	s := startWith(t, service, slog.New(slog.DiscardHandler), map[string]string{"authentication.method": "OWN", UsersFileKey: writeFile(t, "scraper: s\nann: file\n")})
+	for c, want := range map[[2]string]int{
+		{"/metrics", "scraper:s"}: 200, {"/metrics", "scraper:wrong"}: 401, {"/openapi.json", "scraper:s"}: 401,
+		{"/metrics", "ann:own"}: 200, {"/openapi.json", "ann:own"}: 200, {"/openapi.json", "ann:file"}: 401,
+	} {
+		if status, text, _ := call(s, "GET "+c[0], nil, "Authorization", basic(c[1])); status != want {
+			t.Errorf("%v: %d %s, want %d", c, status, text, want)
+		}
+	}
+}

@@ -20,6 +20,8 @@ type Request struct {
 	Author Author
 	// Resource is what a change concerns in the audit log, such as "SUBJECT:orders-value". The default is the path.
 	Resource string
+	// DryRun marks a request that only validates its change. It gets no line in the audit log.
+	DryRun bool
 	// Caller is what Service.Authenticate leaves for the handler.
 	Caller any
 
@@ -30,6 +32,8 @@ type Request struct {
 	charged int64 // against Config.MaxBufferedBytes
 	sent    int   // the status, once the header is written
 	written int
+	failure int // the code of the handler's error, also if the response had begun
+	details map[string]any
 }
 
 // Author is the user of a request.
@@ -38,6 +42,8 @@ type Author struct {
 	Principal string
 	// OnBehalfOf is the principal for which a service has sent the request, or empty.
 	OnBehalfOf string
+	// Forwarded is true if another instance of the service received the request first.
+	Forwarded bool
 }
 
 // IsChange reports whether the request's route changes something.

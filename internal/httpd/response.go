@@ -72,6 +72,11 @@ const statusClientGone = 499
 // respond sends the result of a handler, unless the response has begun.
 func (r *Request) respond(result any, err error) {
 	if r.sent != 0 {
+		if failure, ok := errors.AsType[*Error](err); ok {
+			r.failure = failure.Code
+		} else if err != nil {
+			r.failure = http.StatusInternalServerError
+		}
 		return
 	}
 	status := r.Status
@@ -89,6 +94,7 @@ func (r *Request) respond(result any, err error) {
 	}
 	if err != nil {
 		failure := r.asError(err)
+		r.failure = failure.Code
 		status = failure.Status()
 		raw = Raw{}
 		raw.Body, _ = EncodeJSON(failure) // a number and a string always encode

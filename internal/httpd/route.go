@@ -176,6 +176,7 @@ func (s *Server) finish(r *Request, started time.Time, path string) {
 		r.respond(nil, Errorf(500, "Internal error; the server's log has the details."))
 	}
 	s.buffered.Add(-r.charged)
+	s.audit(r, path)
 	s.observe(r, path, time.Since(started))
 }
 

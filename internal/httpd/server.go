@@ -41,6 +41,7 @@ func Start(c Config, service Service, log *slog.Logger) (*Server, error) {
 	s := &Server{config: c, service: service, log: log, challenge: service.Challenge, metrics: newMetrics(service), loopback: true}
 	s.sockets.Log = log
 	s.sockets.Stores = c.stores
+	s.sockets.Users = c.Authentication.File()
 	if c.stores != nil {
 		s.metrics.registry.MustRegister(newExpiryCollector(c.stores))
 	}

@@ -33,6 +33,8 @@ type Sockets struct {
 	Log    *slog.Logger
 	// Stores, if set, are reloaded from Serve until Close.
 	Stores *certs.HTTPS
+	// Users, if set, are reloaded too.
+	Users *Users
 
 	listeners []net.Listener
 	http      *http.Server // nil before Serve
@@ -78,10 +80,13 @@ func (s *Sockets) Serve(handler http.HandlerFunc) {
 		ConnContext:    withGatherConn,
 		ErrorLog:       slog.NewLogLogger(s.Log.Handler(), slog.LevelDebug),
 	}
+	stop := make(chan struct{})
+	s.http.RegisterOnShutdown(func() { close(stop) })
 	if s.Stores != nil {
-		stop := make(chan struct{})
-		s.http.RegisterOnShutdown(func() { close(stop) })
 		s.serving.Go(func() { s.Stores.Watch(stop, s.Log) })
+	}
+	if s.Users != nil {
+		s.serving.Go(func() { s.Users.follow(stop, s.Log) })
 	}
 	for _, listener := range s.listeners {
 		s.serving.Go(func() {

@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/connect/localfs"
 	"barnabas/internal/connect/worker"
 	"barnabas/internal/httpd"
+	"barnabas/internal/security/auditline"
 	"barnabas/internal/services/console"
 	"barnabas/internal/services/registry"
 	"barnabas/internal/services/restproxy"
@@ -112,7 +113,7 @@ func (c *cluster) startService(ctx context.Context, name string,
 	ready := make(chan string, 1)
 	done := make(chan error, 1)
 	go func() {
-		logger := slog.New(slog.NewTextHandler(log, nil))
+		logger := slog.New(auditline.NewTextHandler(log, nil))
 		err := run(ctx, properties, httpd.Environment{Log: logger, Version: version.OfBuild(), Ready: func(urls []string) { ready <- urls[0] }})
 		if err != nil {
 			logger.Error("the service has failed", "error", err)

@@ -6,6 +6,8 @@ import (
 	"io"
 	"log/slog"
 	"strings"
+
+	"barnabas/internal/security/auditline"
 )
 
 // levelVariable is the environment variable with the level of the log at the
@@ -16,7 +18,7 @@ const levelVariable = "BARNABAS_LOG_LEVEL"
 // newLog makes the one log of the process: a line of key=value pairs per event.
 func newLog(w io.Writer, environ []string) (*slog.Logger, *slog.LevelVar, error) {
 	level := new(slog.LevelVar)
-	log := slog.New(slog.NewTextHandler(w, &slog.HandlerOptions{Level: level}))
+	log := slog.New(auditline.NewTextHandler(w, &slog.HandlerOptions{Level: level}))
 	word := strings.TrimSpace(lookup(environ, levelVariable))
 	if word == "" {
 		level.Set(log4jLevel(environ, log))

@@ -71,7 +71,7 @@ type Server struct {
 // Listen binds the listener. Clients may connect from now on, but are answered
 // only after Start.
 func Listen(o Options) (*Server, error) {
-	sockets := &httpd.Sockets{Log: o.Log, Stores: o.Security.stores, Limits: httpd.Limits{
+	sockets := &httpd.Sockets{Log: o.Log, Stores: o.Security.stores, Users: o.Security.authentication.File(), Limits: httpd.Limits{
 		// Refusing a new connection could shut out liveness probes, and an orchestrator would kill the node.
 		MaxConnections: max(1, o.MaxConnections), ReplaceBusy: true,
 		HeaderTimeout: headerTimeout, ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout,

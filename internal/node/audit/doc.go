@@ -11,7 +11,7 @@
 //
 // Files:
 //
-//	event.go        the fields of a line
+//	event.go        the kinds of lines, whose format is that of package auditline
 //	log.go          the queue and its writer
 //	repeats.go      the limits of events that clients can cause at will
 //	file.go         the file and its rotation

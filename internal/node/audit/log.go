@@ -14,6 +14,7 @@ import (
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/security"
 	"barnabas/internal/security/acl"
+	"barnabas/internal/security/auditline"
 )
 
 const (
@@ -68,7 +69,7 @@ func Open(o Options) (*Log, error) {
 
 func start(o Options, out io.WriteCloser) *Log {
 	l := &Log{
-		o: o, node: strconv.Itoa(int(o.Node)), dropped: map[string]int64{},
+		o: o, node: `"node":` + strconv.Itoa(int(o.Node)), dropped: map[string]int64{},
 		wake: make(chan struct{}, 1), closing: make(chan struct{}), closed: make(chan error, 1),
 	}
 	l.endWindowLocked(o.Now())
@@ -120,7 +121,7 @@ func (l *Log) Denial(c Client, d security.Denial) {
 
 // record queues an event. A routine one is subject to the limits of repeats.
 func (l *Log) record(e event, routine bool) {
-	object, err := e.encode()
+	object, err := e.Encode()
 	now := l.o.Now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -135,7 +136,7 @@ func (l *Log) record(e event, routine bool) {
 		l.dropLocked(e.Kind, 1)
 		return
 	}
-	l.queue = appendLine(l.queue, now, l.node, object)
+	l.queue = auditline.Append(l.queue, now, l.node, object)
 	chans.Wake(l.wake)
 }
 
@@ -164,11 +165,11 @@ func (l *Log) endWindowLocked(now time.Time) {
 }
 
 func (l *Log) queueSummaryLocked(now time.Time, e event, limit int) bool {
-	object, err := e.encode()
+	object, err := e.Encode()
 	if err != nil || l.taken+len(l.queue)+len(object) > limit {
 		return false
 	}
-	l.queue = appendLine(l.queue, now, l.node, object)
+	l.queue = auditline.Append(l.queue, now, l.node, object)
 	return true
 }
 

@@ -49,6 +49,7 @@ func badRequest(err error) error {
 // serve gives a handler its request, and forwards the request if the herder asks for that.
 func (a *API) serve(handle handler) func(*httpd.Request) (any, error) {
 	return func(raw *httpd.Request) (any, error) {
+		raw.Author.Forwarded = raw.Query("forward") != ""
 		body, err := raw.ReadBody()
 		if err != nil {
 			return nil, err

@@ -15,6 +15,7 @@ import (
 
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/httpd"
+	"barnabas/internal/security/auditline"
 	"barnabas/internal/services/console"
 )
 
@@ -50,7 +51,7 @@ func Start(t testing.TB, properties map[string]string) *Console {
 	ready := make(chan string, 1)
 	done := make(chan error, 1)
 	c := &Console{t: t, log: new(testwait.Log)}
-	log := slog.New(slog.NewTextHandler(c.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
+	log := slog.New(auditline.NewTextHandler(c.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	go func() {
 		done <- console.Run(ctx, all, httpd.Environment{Log: log, Version: "test", Ready: func(urls []string) { ready <- urls[0] }})
 	}()

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"barnabas/internal/httpd"
+	"barnabas/internal/security/auditline"
 	"barnabas/internal/services/registry"
 )
 
@@ -33,7 +34,7 @@ func StartWithLog(t testing.TB, bootstrap string, log io.Writer, settings ...str
 	ready := make(chan string, 1)
 	done := make(chan error, 1)
 	go func() {
-		done <- registry.Run(ctx, properties, httpd.Environment{Log: slog.New(slog.NewTextHandler(log, nil)), Version: "test",
+		done <- registry.Run(ctx, properties, httpd.Environment{Log: slog.New(auditline.NewTextHandler(log, nil)), Version: "test",
 			Ready: func(urls []string) { ready <- urls[0] }})
 	}()
 	select {
