@@ -6,6 +6,7 @@ package confine
 
 import (
 	"context"
+	"net/netip"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -48,6 +49,8 @@ type Limits struct {
 	Files localfs.Access
 	// Topic returns an error unless the owner has a right on a topic of the worker's cluster.
 	Topic func(ctx context.Context, op kmsg.ACLOperation, topic string) error
+	// Forbidden lists networks that the connector may not dial, besides those of Dialer.
+	Forbidden []netip.Prefix
 }
 
 // RequireTopic fails unless the owner has a right on a topic of the worker's cluster. It is safe for concurrent use,
