@@ -122,6 +122,7 @@ type Admin struct {
 	Address      string // barnabas.admin.listener; "" is off
 	Configured   bool   // named by the user, so that a taken port is an error
 	SecurityFile string `key:"barnabas.admin.security.file"`
+	RemoteDebug  bool   `key:"barnabas.admin.remote.debug.enable"`
 }
 
 // Voter is one entry of controller.quorum.voters.

@@ -6,6 +6,7 @@ import "barnabas/internal/protocol/kafka"
 func ownKeys() []Key {
 	return []Key{
 		{"barnabas.admin.listener", String, defaultAdminListener, nil, Medium, ReadOnly, Honoured, public, nil},
+		{"barnabas.admin.remote.debug.enable", Boolean, "true", nil, Low, ReadOnly, Honoured, public, nil},
 		{"barnabas.admin.security.file", String, "", nil, Medium, ReadOnly, Honoured, public, nil},
 		{"barnabas.audit.file", String, "", nil, Medium, ReadOnly, Honoured, public, nil},
 		{"barnabas.audit.file.bytes", Long, "104857600", atLeast(-1), Low, ReadOnly, Honoured, public, nil},

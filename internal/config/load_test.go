@@ -110,7 +110,7 @@ func TestWithoutAFileTheProductsDefaultsHold(t *testing.T) {
 	if !b.Node.FromDefaults || b.Node.ID != 1 || fmt.Sprint(b.Node.LogDirs) != "[/home/me/.local/share/barnabas]" {
 		t.Errorf("node %+v", b.Node)
 	}
-	if b.Admin != (Admin{Address: "127.0.0.1:9095"}) {
+	if b.Admin != (Admin{Address: "127.0.0.1:9095", RemoteDebug: true}) {
 		t.Errorf("admin %+v", b.Admin)
 	}
 	if got := fmt.Sprint(b.Quorum.BootstrapServers); got != "[127.0.0.1:9093]" {
@@ -120,7 +120,7 @@ func TestWithoutAFileTheProductsDefaultsHold(t *testing.T) {
 	if got := fmt.Sprint(b.Network.Listeners); got != "[PLAINTEXT://:19092 CONTROLLER://127.0.0.1:9093]" {
 		t.Errorf("listeners %s", got)
 	}
-	if b.Admin != (Admin{Configured: true}) {
+	if b.Admin != (Admin{Configured: true, RemoteDebug: true}) {
 		t.Errorf("admin %+v", b.Admin)
 	}
 	if got := loadError(t, Options{}); !strings.Contains(got, "set log.dirs") {
@@ -142,7 +142,7 @@ func TestLaterSourcesGoBeforeEarlierOnes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if topic.SegmentMs != 2 || b.Node.Rack != "barnabas" || b.Fetch.MaxBytes != 5000 || b.Admin != (Admin{Address: "127.0.0.1:7", Configured: true}) {
+	if topic.SegmentMs != 2 || b.Node.Rack != "barnabas" || b.Fetch.MaxBytes != 5000 || b.Admin != (Admin{Address: "127.0.0.1:7", Configured: true, RemoteDebug: true}) {
 		t.Errorf("roll %d, rack %s, fetch %d, admin %+v", topic.SegmentMs, b.Node.Rack, b.Fetch.MaxBytes, b.Admin)
 	}
 }

@@ -44,7 +44,8 @@ func (n *Node) listenAdmin(level *slog.LevelVar) error {
 	n.admin, err = adminhttp.Listen(adminhttp.Options{
 		Address: c.Address, MaxConnections: n.descriptors.admin, ClusterID: n.dirs.ClusterID(), NodeID: int32(n.config.Node.ID),
 		Metrics: registry.Handler(log), Failure: n.failureNow, Ready: n.readiness, CatchingUp: n.catchingUp, OutOfSync: n.outOfSync,
-		Security: security, Level: level, Log: log, TopicsWhy: topicsWhy, GroupsWhy: groupsWhy, SharesWhy: sharesWhy, StuckGroups: stuckGroups,
+		Security: security, LocalDebug: !c.RemoteDebug, Level: level, Log: log,
+		TopicsWhy: topicsWhy, GroupsWhy: groupsWhy, SharesWhy: sharesWhy, StuckGroups: stuckGroups,
 	})
 	if err != nil && c.Configured {
 		return fmt.Errorf("barnabas.admin.listener: %w", err)

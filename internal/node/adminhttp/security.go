@@ -4,8 +4,10 @@ import (
 	"crypto/tls"
 	"fmt"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/netip"
+	"strings"
 
 	"barnabas/internal/base/properties"
 	"barnabas/internal/httpd"
@@ -72,6 +74,25 @@ func (s *Server) authenticated(h http.Handler) http.Handler {
 				s.text(w, refusal.Status(), refusal.Message+"\n")
 				return
 			}
+		}
+		h.ServeHTTP(w, r)
+	})
+}
+
+// limitDebugging applies Options.LocalDebug. It looks at the address that was dialed and not at the
+// peer's, because the proxy of a service mesh forwards other hosts' requests from a loopback address.
+func (s *Server) limitDebugging(h http.Handler) http.Handler {
+	if !s.options.LocalDebug {
+		return h
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		isChange := r.Method != http.MethodGet && r.Method != http.MethodHead
+		isProfile := strings.HasPrefix(r.URL.Path, "/debug/")
+		dialed, _ := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr) // the listener has only TCP
+		if (isChange || isProfile) && !dialed.AddrPort().Addr().IsLoopback() {
+			s.text(w, http.StatusForbidden, "barnabas.admin.remote.debug.enable is false, so changes and profiles are served only at 127.0.0.1; "+
+				"on Kubernetes, use kubectl port-forward\n")
+			return
 		}
 		h.ServeHTTP(w, r)
 	})

@@ -17,6 +17,8 @@ type Options struct {
 	Address string // host:port; port 0 is a free one
 	// Security is optional.
 	Security Security
+	// LocalDebug serves changes and profiles only on connections to a loopback address.
+	LocalDebug bool
 	// MaxConnections bounds the open connections; a further one replaces the idlest.
 	MaxConnections int
 	// ClusterID and NodeID identify the node in the headers of the why pages.
@@ -91,7 +93,7 @@ func Listen(o Options) (*Server, error) {
 func (s *Server) Addr() netip.AddrPort { return s.addr }
 
 // Start begins to answer.
-func (s *Server) Start() { s.sockets.Serve(s.ownHost(s.authenticated(s.pages())).ServeHTTP) }
+func (s *Server) Start() { s.sockets.Serve(s.ownHost(s.authenticated(s.limitDebugging(s.pages()))).ServeHTTP) }
 
 // ownHost refuses, on a loopback address, what was sent to the name of another host. A
 // page in a browser can have its own name resolve to 127.0.0.1 and then read what is
