@@ -62,6 +62,13 @@ tolerations: []
 # The default prefers a different machine for each node.
 affinity: {}
 
+# The nodes' NetworkPolicy, which admits only the release's pods to the controllers: docs/operate/kubernetes-network.md.
+networkPolicy:
+  # true or false. Unset means true, unless Helm finds another NetworkPolicy that selects the nodes.
+  enabled: null
+  # The peers that may connect to the nodes' other ports, such as clients and Prometheus. By default all may.
+  allowFrom: []
+
 # Zones: docs/operate/kubernetes-zones.md.
 rack:
   # The label of a machine that is the rack of its pods, such as topology.kubernetes.io/zone. It needs a ClusterRole.

@@ -27,6 +27,7 @@ type object struct {
 	}
 	Spec struct {
 		Groups   any
+		Ingress  []ingressRule
 		Selector struct {
 			MatchLabels map[string]string `yaml:"matchLabels"`
 		}
@@ -44,6 +45,15 @@ type object struct {
 			}
 		}
 	}
+}
+
+// variables returns those of a workload's container. One that is given by reference is empty.
+func (o object) variables() map[string]string {
+	found := map[string]string{}
+	for _, v := range o.Spec.Template.Spec.Containers[0].Env {
+		found[v.Name] = v.Value
+	}
+	return found
 }
 
 func template(t *testing.T, args ...string) (string, error) {

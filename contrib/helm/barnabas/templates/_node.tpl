@@ -51,6 +51,8 @@
 {{- if ne (include "barnabas.updates" $root) "earlier" }}
 - {name: KAFKA_SHARE_COORDINATOR_STATE_TOPIC_REPLICATION_FACTOR, value: "{{ $copies }}"}
 - {name: KAFKA_SHARE_COORDINATOR_STATE_TOPIC_MIN_ISR, value: "{{ max 1 (sub $copies 1) }}"}
+{{- /* A NetworkPolicy cannot close these routes, because Prometheus needs their port. */}}
+- {name: BARNABAS_ADMIN_REMOTE_DEBUG_ENABLE, value: "false"}
 {{- end }}
 - {name: BARNABAS_ADMIN_LISTENER, value: ":9095"}
 {{- if include "barnabas.locates" $root }}
