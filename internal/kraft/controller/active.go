@@ -51,6 +51,8 @@ type active struct {
 	acls *acl.Index // see aclIndex
 	// tokens is nil until tokensByHMAC builds it.
 	tokens tokenIndex
+	// deletedUsers has the times at which principals lost their last SCRAM credential. See wasJustDeleted.
+	deletedUsers map[string]time.Time
 
 	config    *config.Broker // see resolved; nil: to be worked out anew
 	defaults  topicRules

@@ -91,6 +91,7 @@
 //	producerids.go    blocks of producer ids
 //	scram.go          SCRAM credentials, and the secret of the decoy salts
 //	tokens.go         delegation tokens
+//	tokens_deleted_users.go  their end with the last SCRAM credential of their owner
 //	quotas.go         client quotas
 //
 // Parts with owners of their own: election (who leads, who is in sync), placement

@@ -26,7 +26,8 @@ type credentialChange struct {
 }
 
 // AlterUserScramCredentials serves AlterUserScramCredentials v0 (KIP-554). A request changes at
-// most one credential of each user. The caller has authorized it.
+// most one credential of each user. A user's last credential takes its delegation tokens with it.
+// The caller has authorized the request.
 func (c *Controller) AlterUserScramCredentials(ctx Context, req *kmsg.AlterUserSCRAMCredentialsRequest, done func(*kmsg.AlterUserSCRAMCredentialsResponse)) {
 	respond := func(changes []*credentialChange, outcome func(*credentialChange) *refusal) {
 		resp := req.ResponseKind().(*kmsg.AlterUserSCRAMCredentialsResponse)
@@ -58,12 +59,13 @@ func (c *Controller) AlterUserScramCredentials(ctx Context, req *kmsg.AlterUserS
 				}
 				records = append(records, secret...)
 			}
-			return decision{records: records, growing: len(req.Upsertions) > 0, answer: func() {
+			d := decision{records: records, growing: len(req.Upsertions) > 0, answer: func() {
 				if changed > 0 {
 					c.o.Logger.Info("SCRAM credentials changed", "records", changed, "principal", ctx.Principal, "client_id", ctx.ClientID)
 				}
 				respond(changes, func(change *credentialChange) *refusal { return change.refused })
-			}}, nil
+			}}
+			return a.withTokensRemoved(d), nil
 		},
 		refuse: func(r refusal) {
 			respond(credentialChanges(image.Empty(), req), func(*credentialChange) *refusal { return &r })

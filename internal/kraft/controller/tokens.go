@@ -100,6 +100,9 @@ func (a *active) newToken(requester, owner string, req *kmsg.CreateDelegationTok
 	if refused := a.checkTokensEnabled(); refused != nil {
 		return nil, refused
 	}
+	if a.wasJustDeleted(requester) {
+		return nil, &refusal{code: kafka.ErrDelegationTokenRequestNotAllowed}
+	}
 	settings := &a.o.Config.Tokens
 	r := &metarec.DelegationTokenRecord{Owner: owner, Requester: requester, IssueTimestamp: a.now.UnixMilli()}
 	r.MaxTimestamp = later(r.IssueTimestamp, shorter(settings.MaxLifetimeMs, req.MaxLifetimeMillis))
