@@ -28,8 +28,17 @@ func (n *Node) openAudit() (err error) {
 
 // auditLogin is network.Options.Login.
 func (n *shared) auditLogin(c *network.Conn, mechanism string, failure error) {
+	n.audit.Login(auditClient(c), mechanism, failure)
+}
+
+// auditRevocation is network.Options.Revoked.
+func (n *shared) auditRevocation(c *network.Conn, reason error) {
+	n.audit.Revocation(auditClient(c), reason)
+}
+
+func auditClient(c *network.Conn) audit.Client {
 	id := c.Identity()
-	n.audit.Login(audit.Client{Principal: id.Principal, Address: c.RemoteAddr().Addr(), Listener: c.Listener(), Token: id.Token}, mechanism, failure)
+	return audit.Client{Principal: id.Principal, Address: c.RemoteAddr().Addr(), Listener: c.Listener(), Token: id.Token}
 }
 
 func (n *Node) collectAuditMetrics(s *metrics.Scrape) {

@@ -50,6 +50,7 @@ func (n *shared) listen(r role, c *config.Broker) (*network.Server, error) {
 	}
 	if n.audit != nil {
 		o.Login = n.auditLogin
+		o.Revoked = n.auditRevocation
 	}
 	if r.scope == wire.Broker {
 		o.ThrottleConnection = n.throttleConnection

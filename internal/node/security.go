@@ -42,12 +42,12 @@ func (n *shared) updateStores(c *config.Broker) {
 func (n *Node) collectSecurityMetrics(s *metrics.Scrape) { n.auth.CollectMetrics(s, n.servers()) }
 
 // credentialsOf returns the metadata of the role that serves a listener with SCRAM.
-func (n *Node) credentialsOf(listener string) func() *image.Image {
+func (n *Node) credentialsOf(listener string) listenerauth.Metadata {
 	if !slices.Contains(n.config.Network.ControllerListenerNames, listener) {
-		return n.Image
+		return listenerauth.Metadata{Published: n.Image, Newest: func() *image.Image { return n.loader.Loaded() }}
 	}
 	n.earlyCredentials = image.Empty()
-	return n.controllerCredentials
+	return listenerauth.Metadata{Published: n.controllerCredentials, Newest: n.controllerCredentials}
 }
 
 // controllerCredentials returns the committed metadata, or the early credentials until it is loaded.

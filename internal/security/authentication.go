@@ -12,6 +12,8 @@ type Identity struct {
 	Token bool
 	// Expires is when the credential stops being valid; zero means never.
 	Expires time.Time
+	// Credential is nil unless what the client has proved can change while the node runs.
+	Credential Credential
 }
 
 // Mechanism is a SASL mechanism that a listener offers.

@@ -22,9 +22,11 @@ func (c *call) usedToken() bool {
 }
 
 // mayUseTokenAPIs reports whether the client has authenticated, and not with a token: a token
-// that could get or renew a token would never expire.
+// that could get or renew a token would never expire. Nor may a revoked client get one in the
+// moments before its connection is closed.
 func (c *call) mayUseTokenAPIs() bool {
-	return !c.usedToken() && c.client().Principal != security.Anonymous
+	revoked := c.onBehalfOf == nil && c.conn.Identity().Standing() == security.Revoked
+	return !revoked && !c.usedToken() && c.client().Principal != security.Anonymous
 }
 
 func tokenOwner(c *call, req *kmsg.CreateDelegationTokenRequest) string {

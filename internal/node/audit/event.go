@@ -5,6 +5,7 @@ import "barnabas/internal/security/auditline"
 // The values of a line's field "event".
 const (
 	kindLogin    = "login"
+	kindRevoked  = "revoked"
 	kindDenial   = "denial"
 	kindChange   = auditline.Change
 	kindRepeated = "repeated"

@@ -109,6 +109,14 @@ func (l *Log) Login(c Client, mechanism string, failure error) {
 	l.record(e, true)
 }
 
+// Revocation records that a connection ends because its credential is no longer valid.
+func (l *Log) Revocation(c Client, reason error) {
+	if l == nil {
+		return
+	}
+	l.record(event{Kind: kindRevoked, Client: c, Error: reason.Error()}, true)
+}
+
 // Denial records that the authorizer failed a request, or a part of it.
 func (l *Log) Denial(c Client, d security.Denial) {
 	if l == nil {
@@ -156,7 +164,7 @@ func (l *Log) endWindowLocked(now time.Time) {
 			l.dropLocked(e.Of, e.Count)
 		}
 	}
-	for _, kind := range [...]string{kindLogin, kindDenial, kindChange} {
+	for _, kind := range [...]string{kindLogin, kindRevoked, kindDenial, kindChange} {
 		count := l.dropped[kind]
 		if count > 0 && l.queueSummaryLocked(now, event{Kind: kindDropped, Of: kind, Count: count}, maxQueued) {
 			delete(l.dropped, kind)

@@ -21,7 +21,7 @@ func (e *mechanismError) Unwrap() error { return e.err }
 // Check runs the steps of Open, goes on after a failure, and returns all failures. Like Open, it
 // reads stores, keytabs and key sets, and logs its warnings.
 func Check(c *config.Broker, log *slog.Logger) (refusals []config.Refusal) {
-	s := &Set{opts: Options{Config: c, Credentials: func(string) func() *image.Image { return image.Empty }, Now: time.Now, Log: log}}
+	s := &Set{opts: Options{Config: c, Credentials: func(string) Metadata { return Metadata{Published: image.Empty, Newest: image.Empty} }, Now: time.Now, Log: log}}
 	defer s.Close()
 	for _, secured := range c.SecuredListeners() {
 		l := &securedListener{Secured: secured, log: log}

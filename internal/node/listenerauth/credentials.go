@@ -8,7 +8,6 @@ import (
 
 	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/metadata/image"
-	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/security"
 	"barnabas/internal/security/scram"
@@ -18,12 +17,20 @@ import (
 // scramMechanism returns SCRAM with the credentials of the role that serves the listener.
 func (s *Set) scramMechanism(l *securedListener, h scram.Hash) security.Mechanism {
 	o := s.opts
-	return scram.Mechanism(h, &credentials{image: o.Credentials(l.Name), now: o.Now, tokens: token.Cache{Key: o.Config.Tokens.SecretKey}, log: l.log, incarnation: o.Incarnation})
+	return scram.Mechanism(h, &credentials{Metadata: o.Credentials(l.Name), now: o.Now, tokens: token.Cache{Key: o.Config.Tokens.SecretKey}, log: l.log, incarnation: o.Incarnation})
+}
+
+// Metadata is the source of SCRAM users and delegation tokens. Any goroutine may call its functions.
+type Metadata struct {
+	// Published returns the image for logins. The ACLs that precede a user are in force by then.
+	Published func() *image.Image
+	// Newest returns the image for revocations, which must not wait for a slow disk. It is not older.
+	Newest func() *image.Image
 }
 
 // credentials are the users and delegation tokens of the metadata, as scram.Credentials.
 type credentials struct {
-	image  func() *image.Image
+	Metadata
 	now    func() time.Time
 	tokens token.Cache
 	log    *slog.Logger
@@ -39,21 +46,23 @@ type cachedDecoys struct {
 	decoys scram.Decoys
 }
 
-func userCredential(r *metarec.UserScramCredentialRecord) *scram.Credential {
-	return &scram.Credential{Salt: r.Salt, StoredKey: r.StoredKey, ServerKey: r.ServerKey, Iterations: r.Iterations, Identity: security.Identity{Principal: "User:" + r.Name}}
-}
-
 func (c *credentials) User(h scram.Hash, name string) *scram.Credential {
-	r, ok := immut.Get(c.image().SCRAM, image.SCRAMKey{Mechanism: int8(h), User: name})
+	img := c.Published()
+	key := image.SCRAMKey{Mechanism: int8(h), User: name}
+	r, ok := immut.Get(img.SCRAM, key)
 	if !ok {
 		return nil
 	}
-	return userCredential(r)
+	used := &usedPassword{source: c, key: key, record: r, origin: img.SCRAMOrigin(key)}
+	return &scram.Credential{
+		Salt: r.Salt, StoredKey: r.StoredKey, ServerKey: r.ServerKey, Iterations: r.Iterations,
+		Identity: security.Identity{Principal: "User:" + r.Name, Credential: used},
+	}
 }
 
 // Decoys returns the cluster's secret and the forms of its users' credentials.
 func (c *credentials) Decoys(h scram.Hash) scram.Decoys {
-	img := c.image()
+	img := c.Published()
 	cached := c.decoys.Load()
 	if cached == nil || cached.hash != h || cached.offset != img.Position.Offset {
 		cached = &cachedDecoys{hash: h, offset: img.Position.Offset, decoys: scram.Decoys{Secret: c.secret(img), Forms: credentialForms(img, h)}}
@@ -92,12 +101,12 @@ func credentialForms(img *image.Image, h scram.Hash) (forms []scram.Form) {
 }
 
 func (c *credentials) Token(h scram.Hash, id string) *scram.Credential {
-	r, ok := immut.Get(c.image().Tokens, id)
+	r, ok := immut.Get(c.Published().Tokens, id)
 	if !ok || c.tokens.Key == "" {
 		return nil
 	}
 	// The controller removes expired tokens only once in a while.
-	expires := time.UnixMilli(min(r.ExpirationTimestamp, r.MaxTimestamp))
+	expires := expiryOf(r)
 	if c.now().After(expires) {
 		return nil
 	}
@@ -106,6 +115,6 @@ func (c *credentials) Token(h scram.Hash, id string) *scram.Credential {
 		c.log.Error("the credential of a delegation token cannot be derived", "token_id", r.TokenID, "error", err)
 		return nil
 	}
-	credential.Identity = security.Identity{Principal: r.Owner, Token: true, Expires: expires}
+	credential.Identity = security.Identity{Principal: r.Owner, Token: true, Expires: expires, Credential: &usedToken{source: c, id: r.TokenID}}
 	return &credential
 }

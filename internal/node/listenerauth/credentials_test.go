@@ -32,9 +32,12 @@ func TestATokenActsAsItsOwnerUntilItsFirstLimit(t *testing.T) {
 		img := image.Empty()
 		immut.Set(&img.Tokens, immut.NewOwner(), "id",
 			&metarec.DelegationTokenRecord{TokenID: "id", Owner: "User:owner", Requester: "User:other", ExpirationTimestamp: c.expiry, MaxTimestamp: c.most})
-		source := &credentials{image: func() *image.Image { return img }, now: func() time.Time { return time.UnixMilli(1000) }, tokens: token.Cache{Key: c.key}}
+		source := &credentials{Published: func() *image.Image { return img }, now: func() time.Time { return time.UnixMilli(1000) }, tokens: token.Cache{Key: c.key}}
 		got := source.Token(scram.SHA256, "id")
 		want := security.Identity{Principal: "User:owner", Token: true, Expires: time.UnixMilli(c.usable)}
+		if got != nil {
+			want.Credential = got.Identity.Credential // see TestATokenStandsUntilItExpiresOrIsRemoved
+		}
 		if (got != nil) != (c.usable > 0) || (got != nil && got.Identity != want) {
 			t.Errorf("%+v: got %+v", c, got)
 		}
@@ -43,7 +46,7 @@ func TestATokenActsAsItsOwnerUntilItsFirstLimit(t *testing.T) {
 
 func TestCredentialsAndDecoysFollowTheMetadataOfTheirMechanism(t *testing.T) {
 	img := image.Empty()
-	source := &credentials{image: func() *image.Image { return img }}
+	source := &credentials{Published: func() *image.Image { return img }}
 	for i, h := range []scram.Hash{scram.SHA512, scram.SHA256} {
 		source.Decoys(h)
 		if source.User(h, "bob") != nil {

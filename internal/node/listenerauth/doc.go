@@ -19,5 +19,6 @@
 //	sasl_mechanisms.go  the server side of each mechanism
 //	sasl_kerberos.go    that of GSSAPI, and the node's replay cache
 //	credentials.go      SCRAM users and delegation tokens for logins
+//	standing.go         whether those that clients have used are still valid
 //	status.go           the warning about open listeners, and the metrics of authentication
 package listenerauth

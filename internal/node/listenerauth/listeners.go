@@ -13,7 +13,6 @@ import (
 
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/config"
-	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/node/network"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/peer"
@@ -29,7 +28,7 @@ type Options struct {
 	Config *config.Broker
 	// Credentials returns the source of a listener's SCRAM users and delegation tokens. Open calls
 	// it for the listeners that offer SCRAM, and does not yet use the result.
-	Credentials func(listener string) func() *image.Image
+	Credentials func(listener string) Metadata
 	// Incarnation is the random id of this process.
 	Incarnation kafka.UUID
 	// Serving reports whether the node has completed its start.

@@ -47,6 +47,8 @@ type Conn struct {
 	slow time.Time // since when the client has kept memory and moved little
 	idle time.Time // since when it has not waited for the server at any look, or zero
 
+	revocation revocation // also owned by the janitor
+
 	// owned by the goroutine
 	in            inbound
 	clientID      string // of the last request

@@ -34,6 +34,7 @@
 // the listener's mechanisms. Until then the Handler sees only ApiVersions, and the handshake,
 // the frames and the number of requests are bounded so that the connection holds less than
 // 64 KiB. A SASL session may end; the client then has to authenticate again (KIP-368).
+// The janitor ends a connection whose credential has been revoked or replaced.
 //
 // # Memory
 //
@@ -115,6 +116,7 @@
 //	authentication.go  who a client is, and what it may send before that is known
 //	sasl.go       SaslHandshake, SaslAuthenticate and re-authentication
 //	sasl_misplaced.go  the response to a request that interrupts a SASL exchange
+//	revocation.go the end of connections whose credentials have changed
 //	stats.go      counters
 //	complaints.go lines about clients, so many a second
 //	panic.go      the last words of a process whose handler panicked

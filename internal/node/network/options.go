@@ -109,6 +109,8 @@ type Options struct {
 	// Login, if not nil, is called on a connection's goroutine when its client has authenticated, or has
 	// failed to. The mechanism is that of SASL, "SSL" for the TLS handshake, or empty if none was agreed.
 	Login func(c *Conn, mechanism string, failure error)
+	// Revoked, if not nil, is called when a connection ends because its credential is no longer valid. It must not block.
+	Revoked func(c *Conn, reason error)
 
 	// Observe, if not nil, is told of each request whose answer has been written.
 	Observe func(Observation)

@@ -244,6 +244,7 @@ func (s *Server) sweep() {
 			c.inspect(at)
 			c.inspectMemory(at, interval)
 			c.inspectAuthentication(at)
+			c.inspectCredential(at)
 		}
 	}
 }

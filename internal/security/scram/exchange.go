@@ -98,6 +98,8 @@ func (e *exchange) verify(message []byte) ([]byte, *security.Identity, error) {
 		return nil, nil, errors.New("unknown user")
 	case !matches:
 		return nil, nil, fmt.Errorf("wrong password for %q", e.first.name)
+	case c.Identity.Standing() == security.Revoked:
+		return nil, nil, fmt.Errorf("the credential of %q was revoked during the login", e.first.name)
 	}
 	identity := c.Identity
 	return []byte("v=" + base64.StdEncoding.EncodeToString(e.hash.mac(c.ServerKey, transcript))), &identity, nil

@@ -80,7 +80,8 @@ func update(c *short.Call) error {
 	if err != nil {
 		return err
 	}
-	details := []string{fmt.Sprintf("Logins with %s then need the new password.", mechanismsOf(credentials))}
+	details := []string{fmt.Sprintf("Logins with %s then need the new password.", mechanismsOf(credentials)),
+		"Barnabas ends the connections that used the old one within an hour."}
 	for _, old := range users[0].Credentials {
 		if c.Has("mechanism") && !slices.Contains(c.All("mechanism"), old.Mechanism) {
 			details = append(details, fmt.Sprintf("The old password stays valid with %s.", old.Mechanism))

@@ -41,7 +41,7 @@ func deleteCommand() short.Command {
 		Name:     "delete",
 		Aliases:  []string{"rm"},
 		About:    "delete the credentials of users",
-		Help:     "Open connections stay logged in, and the ACLs of the users are kept. If one of the users does not exist, none is deleted.",
+		Help:     "Barnabas closes their connections and removes their delegation tokens. Their ACLs are kept. If one of the users does not exist, none is deleted.",
 		Examples: []string{"barnabas user delete alice"},
 		Args:     []short.Arg{{Name: "USER", Many: true}},
 		Options:  []short.Option{{Name: "if-exists", Help: "A user that does not exist is no error."}},

@@ -42,6 +42,7 @@
 //	config.go      dynamic configuration
 //	tiered.go      which topics have tiered storage
 //	access.go      client quotas, credentials and their keys
+//	scram_origin.go  whether a SCRAM credential was changed, or deleted and created
 //	scram_secret.go  where the secret of SCRAM's decoy salts is stored
 //	builder.go     Builder: records in, image and delta out
 //	replay*.go     what each record does

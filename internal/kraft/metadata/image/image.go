@@ -25,6 +25,8 @@ type Image struct {
 	ACLs immut.Map[kafka.UUID, *metarec.AccessControlEntryRecord]
 	// SCRAM are the credentials, as their records said.
 	SCRAM immut.Map[SCRAMKey, *metarec.UserScramCredentialRecord]
+	// scramOrigins has the first record of each credential that has had several. See SCRAMOrigin.
+	scramOrigins immut.Map[SCRAMKey, *metarec.UserScramCredentialRecord]
 	// Tokens are the delegation tokens by token id, as their records said.
 	Tokens immut.Map[string, *metarec.DelegationTokenRecord]
 }
@@ -47,6 +49,7 @@ func Empty() *Image {
 		NextProducerID: kafka.NoProducerID,
 		ACLs:           immut.New[kafka.UUID, *metarec.AccessControlEntryRecord](compareUUID),
 		SCRAM:          immut.New[SCRAMKey, *metarec.UserScramCredentialRecord](compareSCRAMKey),
+		scramOrigins:   immut.New[SCRAMKey, *metarec.UserScramCredentialRecord](compareSCRAMKey),
 		Tokens:         immut.New[string, *metarec.DelegationTokenRecord](cmp.Compare[string]),
 	}
 }

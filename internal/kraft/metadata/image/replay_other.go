@@ -80,11 +80,15 @@ func (b *Builder) replayAccess(m metarec.Message) error {
 		b.changes.acls.add(r.ID)
 	case *metarec.UserScramCredentialRecord:
 		key := SCRAMKey{r.Mechanism, r.Name}
+		if origin := b.img.SCRAMOrigin(key); origin != nil {
+			immut.Set(&b.img.scramOrigins, b.owner, key, origin)
+		}
 		immut.Set(&b.img.SCRAM, b.owner, key, r)
 		b.changes.scram.add(key)
 	case *metarec.RemoveUserScramCredentialRecord:
 		key := SCRAMKey{r.Mechanism, r.Name}
 		immut.Delete(&b.img.SCRAM, b.owner, key)
+		immut.Delete(&b.img.scramOrigins, b.owner, key)
 		b.changes.scram.add(key)
 	case *metarec.DelegationTokenRecord:
 		immut.Set(&b.img.Tokens, b.owner, r.TokenID, r)
