@@ -12,6 +12,7 @@ import (
 	"barnabas/client"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/httpd"
+	"barnabas/internal/services/access"
 	"barnabas/internal/services/registry/catalog"
 	"barnabas/internal/services/registry/store"
 )
@@ -22,6 +23,8 @@ const DefaultPort = 8081
 type config struct {
 	http  httpd.Config
 	store store.Config
+	// access applies if http.Authentication.ByService is true.
+	access access.Config
 	// clusterName is the registry's name in /v1/metadata/id.
 	clusterName string
 	// writable is false for an instance that refuses changes.
@@ -30,7 +33,7 @@ type config struct {
 
 func readConfig(properties map[string]string, log *slog.Logger) (config, error) {
 	s := httpd.NewSettings(properties)
-	c := config{http: httpd.ReadConfig(s, DefaultPort), clusterName: s.Text("schema.registry.group.id", "schema-registry"),
+	c := config{http: httpd.ReadConfigWith(s, DefaultPort, access.Method), clusterName: s.Text("schema.registry.group.id", "schema-registry"),
 		writable: s.Bool("leader.eligibility", s.Bool("master.eligibility", true))}
 	// The deprecated key gives the default of the current one.
 	level := s.Choice("avro.compatibility.level", catalog.Levels()...)
@@ -64,6 +67,9 @@ func readConfig(properties map[string]string, log *slog.Logger) (config, error) 
 	}
 	s.Refuse("metadata.encoder.secret", "sensitive metadata cannot be encrypted")
 	c.store.Properties = clientProperties(s)
+	if c.http.Authentication.ByService {
+		c.access = access.ReadConfig(s, c.store.Properties)
+	}
 	return c, s.Finish(log)
 }
 

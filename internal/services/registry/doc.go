@@ -2,7 +2,7 @@
 // Confluent's. It works against any Kafka cluster.
 //
 // Package catalog has the state and the rules, and package store keeps the state in its topic.
-// This package has the configuration and thin HTTP handlers.
+// Package rights decides what a caller may do. This package has the configuration and thin HTTP handlers.
 //
 // Files:
 //
@@ -12,6 +12,7 @@
 //	report.go    the log of what will not work after a takeover
 //	memory.go    a registry without a topic, for tests
 //	routes.go    the table of operations; context prefixes
+//	guard.go     the right that an operation needs, and the state in which it is checked
 //	subjects.go  /subjects and /compatibility
 //	schemas.go   /schemas
 //	settings.go  /config, /mode, /contexts and /v1/metadata

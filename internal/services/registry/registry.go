@@ -13,6 +13,7 @@ import (
 
 	"barnabas/internal/base/chans"
 	"barnabas/internal/httpd"
+	"barnabas/internal/services/access"
 	"barnabas/internal/services/registry/catalog"
 	"barnabas/internal/services/registry/store"
 )
@@ -28,6 +29,8 @@ type registry struct {
 	opened  chan struct{}
 	store   stateStore
 	ignored ignoredFields
+	// gate is nil unless callers log in with Kafka's credentials.
+	gate *access.Gate
 }
 
 // Run serves a schema registry until ctx ends or its topic can no longer be read.
@@ -37,6 +40,17 @@ func Run(ctx context.Context, properties map[string]string, env httpd.Environmen
 	if err != nil {
 		return err
 	}
+	if g.config.http.Authentication.ByService {
+		g.gate, err = access.OpenGate(g.config.access, env.Log)
+		if err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, g.gate.Close()) }()
+	}
+	return g.serve(ctx, env)
+}
+
+func (g *registry) serve(ctx context.Context, env httpd.Environment) error {
 	server, err := httpd.Start(g.config.http, g.service(), env.Log)
 	if err != nil {
 		return err
@@ -73,7 +87,16 @@ func (g *registry) service() httpd.Service {
 			return float64(g.store.Snapshot().Len())
 		})
 	return httpd.Service{Name: "schema_registry", Title: "Barnabas schema registry", Version: g.version, ContentType: contentType,
-		Routes: g.routes(), Rewrite: rewriteContextPrefix, Ready: g.ready, Collectors: []prometheus.Collector{versions}}
+		Routes: g.routes(), Rewrite: rewriteContextPrefix, Authenticate: g.gate.Authenticate, Ready: g.readyForCallers,
+		Collectors: []prometheus.Collector{versions}}
+}
+
+// readyForCallers is ready that also needs the ACLs, if they apply.
+func (g *registry) readyForCallers() error {
+	if err := g.ready(); err != nil || g.gate == nil {
+		return err
+	}
+	return g.gate.Ready()
 }
 
 func (g *registry) ready() error {
@@ -103,23 +126,6 @@ func (g *registry) afterStart(handle func(*httpd.Request) (any, error)) func(*ht
 func (g *registry) latest(r *httpd.Request) *catalog.Snapshot {
 	snapshot, _ := g.store.Latest(r.Context())
 	return snapshot
-}
-
-// change makes a change and returns the result that decide gave with the records that were written.
-func change[T any](g *registry, r *httpd.Request, decide func(*catalog.Snapshot) (T, []catalog.Record, error)) (result T, err error) {
-	return changeWithIDs(g, r, func(s *catalog.Snapshot, _ func(string) int32) (T, []catalog.Record, error) { return decide(s) })
-}
-
-func changeWithIDs[T any](g *registry, r *httpd.Request,
-	decide func(s *catalog.Snapshot, takenID func(string) int32) (T, []catalog.Record, error)) (result T, err error) {
-	err = g.store.Change(r.Context(), func(s *catalog.Snapshot, takenID func(string) int32) (records []catalog.Record, err error) {
-		result, records, err = decide(s, takenID)
-		if err == nil && len(records) > 0 && !g.config.writable {
-			err = httpd.Errorf(catalog.CodeNotPermitted, "This instance has leader.eligibility=false; send changes to another one.")
-		}
-		return records, err
-	})
-	return result, err
 }
 
 // scopeOf returns the subject or context in the path, or "" if there is none.

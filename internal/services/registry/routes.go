@@ -9,6 +9,7 @@ import (
 
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/registry/catalog"
+	"barnabas/internal/services/registry/rights"
 )
 
 const contentType = "application/vnd.schemaregistry.v1+json"
@@ -50,53 +51,81 @@ func params(names string) (list []httpd.Param) {
 
 func (g *registry) routes() (routes []httpd.Route) {
 	produces := []string{contentType, "application/vnd.schemaregistry+json", "application/json"}
-	add := func(operation, paramNames, summary string, body, response any, handle func(*httpd.Request) (any, error)) {
-		method, path, _ := strings.Cut(operation, " ")
+	add := func(request, paramNames, summary string, body, response any, op operation) {
+		method, path, _ := strings.Cut(request, " ")
 		routes = append(routes, httpd.Route{Method: method, Path: path, Summary: summary, Params: params(paramNames), Body: body, Response: response,
-			Produces: produces, Consumes: slices.Concat(produces, []string{"application/octet-stream"}), Handle: g.afterStart(handle)})
+			Produces: produces, Consumes: slices.Concat(produces, []string{"application/octet-stream"}), Change: op.change, Handle: g.afterStart(op.handle)})
 	}
 	const paged = " offset limit"
 	const version = "/subjects/{subject}/versions/{version}"
 	var anyJSON json.RawMessage
+	toRead := onSubject(rights.Read)
+	toDelete := onSubject(rights.Delete)
+	toConfigure := onSettings(rights.Configure)
 
-	add("GET /", "", "Check that the registry responds.", nil, struct{}{}, func(*httpd.Request) (any, error) { return struct{}{}, nil })
-	add("GET /subjects", "subjectPrefix deleted deletedOnly"+paged, "List subjects.", nil, []string{}, g.listSubjects)
-	add("POST /subjects/{subject}", "normalize format deleted", "Find the version that has a schema.", schemaRequest{}, versionResponse{}, g.lookUp)
-	add("DELETE /subjects/{subject}", "permanent", "Delete all versions of a subject.", nil, []int32{}, g.deleteSubject)
-	add("GET /subjects/{subject}/metadata", "key value format deleted", "Get the last version with given metadata.", nil, versionResponse{}, g.latestWithMetadata)
-	add("GET /subjects/{subject}/versions", "deleted deletedOnly deletedAsNegative"+paged, "List the versions of a subject.", nil, []int32{}, g.listVersions)
-	add("POST /subjects/{subject}/versions", "normalize format force", "Register a schema.", schemaRequest{}, registerResponse{}, g.register)
-	add("POST "+version+"/tags", "version", "Register a version again with other tags, metadata or rules.", catalog.TagRequest{}, registerResponse{}, g.tagVersion)
-	add("GET "+version, "version format deleted findTags referenceFormat", "Get a version.", nil, versionResponse{}, g.getVersion)
-	add("DELETE "+version, "version permanent", "Delete a version.", nil, int32(0), g.deleteVersion)
-	add("GET "+version+"/schema", "version format deleted", "Get only the text of a version.", nil, anyJSON, g.getVersionText)
-	add("GET "+version+"/referencedby", "version deleted"+paged, "List the ids of the schemas that refer to a version.", nil, []int32{}, g.listReferrers)
-	add("POST /compatibility/subjects/{subject}/versions", "normalize verbose", "Check whether a schema could be registered.", schemaRequest{}, verdict{}, g.check)
-	add("POST /compatibility"+version, "version normalize verbose", "Check a schema against one version.", schemaRequest{}, verdict{}, g.check)
+	add("GET /", "", "Check that the registry responds.", nil, struct{}{}, forAnyLogin(func(*httpd.Request) (any, error) { return struct{}{}, nil }))
+	add("GET /subjects", "subjectPrefix deleted deletedOnly"+paged, "List subjects.", nil, []string{}, g.lists(listSubjects))
+	add("POST /subjects/{subject}", "normalize format deleted", "Find the version that has a schema.", schemaRequest{}, versionResponse{},
+		g.compares(toLookUp, lookUp))
+	add("DELETE /subjects/{subject}", "permanent", "Delete all versions of a subject.", nil, []int32{},
+		g.changes("DeleteSubject", toDelete, withoutBody(deleteSubject)))
+	add("GET /subjects/{subject}/metadata", "key value format deleted", "Get the last version with given metadata.", nil, versionResponse{},
+		g.reads(toRead, latestWithMetadata))
+	add("GET /subjects/{subject}/versions", "deleted deletedOnly deletedAsNegative"+paged, "List the versions of a subject.", nil, []int32{},
+		g.reads(toRead, listVersions))
+	add("POST /subjects/{subject}/versions", "normalize format force", "Register a schema.", schemaRequest{}, registerResponse{},
+		g.registers("RegisterSchema", toRegister, register))
+	add("POST "+version+"/tags", "version", "Register a version again with other tags, metadata or rules.", catalog.TagRequest{}, registerResponse{},
+		g.changes("TagSchema", onSubject(rights.Override), g.tagVersion))
+	add("GET "+version, "version format deleted findTags referenceFormat", "Get a version.", nil, versionResponse{},
+		g.reads(toReadVersion, getVersion))
+	add("DELETE "+version, "version permanent", "Delete a version.", nil, int32(0),
+		g.changes("DeleteSchemaVersion", toDelete, deleteVersion))
+	add("GET "+version+"/schema", "version format deleted", "Get only the text of a version.", nil, anyJSON,
+		g.reads(toReadVersion, getVersionText))
+	add("GET "+version+"/referencedby", "version deleted"+paged, "List the ids of the schemas that refer to a version.", nil, []int32{},
+		g.reads(toRead, listReferrers))
+	add("POST /compatibility/subjects/{subject}/versions", "normalize verbose", "Check whether a schema could be registered.", schemaRequest{}, verdict{},
+		g.compares(toCompare, check))
+	add("POST /compatibility"+version, "version normalize verbose", "Check a schema against one version.", schemaRequest{}, verdict{},
+		g.compares(toCompare, check))
 
-	add("GET /schemas", "subjectPrefix deleted latestOnly aliases ruleType"+paged, "List versions with their schemas.", nil, []versionResponse{}, g.listSchemas)
-	add("GET /schemas/types", "", "List the schema types.", nil, []string{}, listTypes)
-	add("GET /schemas/ids/{id}", "id subject format fetchMaxId findTags referenceFormat", "Get a schema by its id.", nil, schemaResponse{}, g.getByID)
-	add("GET /schemas/ids/{id}/schema", "id subject format", "Get only the text of a schema.", nil, anyJSON, g.getTextByID)
-	add("GET /schemas/ids/{id}/subjects", "id subject deleted"+paged, "List the subjects that have a schema.", nil, []string{}, g.listSubjectsOfID)
-	add("GET /schemas/ids/{id}/versions", "id subject deleted"+paged, "List the versions that have a schema.", nil, []subjectVersion{}, g.listVersionsOfID)
-	add("GET /schemas/guids/{guid}", "format", "Get a schema by its GUID.", nil, schemaResponse{}, g.getByGUID)
-	add("GET /schemas/guids/{guid}/ids", "", "List the ids of a schema in all contexts.", nil, []contextID{}, g.listIDsOfGUID)
+	add("GET /schemas", "subjectPrefix deleted latestOnly aliases ruleType"+paged, "List versions with their schemas.", nil, []versionResponse{}, g.lists(listSchemas))
+	add("GET /schemas/types", "", "List the schema types.", nil, []string{}, forAnyLogin(listTypes))
+	add("GET /schemas/ids/{id}", "id subject format fetchMaxId findTags referenceFormat", "Get a schema by its id.", nil, schemaResponse{}, forAnyLogin(g.getByID))
+	add("GET /schemas/ids/{id}/schema", "id subject format", "Get only the text of a schema.", nil, anyJSON,
+		forAnyLogin(g.getTextByID))
+	add("GET /schemas/ids/{id}/subjects", "id subject deleted"+paged, "List the subjects that have a schema.", nil, []string{},
+		g.lists(g.listSubjectsOfID))
+	add("GET /schemas/ids/{id}/versions", "id subject deleted"+paged, "List the versions that have a schema.", nil, []subjectVersion{},
+		g.lists(g.listVersionsOfID))
+	add("GET /schemas/guids/{guid}", "format", "Get a schema by its GUID.", nil, schemaResponse{},
+		forAnyLogin(g.getByGUID))
+	add("GET /schemas/guids/{guid}/ids", "", "List the ids of a schema in all contexts.", nil, []contextID{}, g.lists(listIDsOfGUID))
 
 	for _, scope := range [][2]string{{"", "the registry"}, {"/{subject}", "a subject or context"}} {
 		path := scope[0]
 		of := " of " + scope[1] + "."
-		add("GET /config"+path, "defaultToGlobal", "Get the configuration"+of, nil, catalog.Config{}, g.getConfig)
-		add("PUT /config"+path, "", "Change the configuration"+of, catalog.ConfigUpdate{}, catalog.ConfigUpdate{}, g.updateConfig)
-		add("DELETE /config"+path, "", "Delete the configuration"+of, nil, catalog.Config{}, g.deleteConfig)
-		add("GET /mode"+path, "defaultToGlobal", "Get the mode"+of, nil, modeBody{}, g.getMode)
-		add("PUT /mode"+path, "force", "Set the mode"+of, modeBody{}, modeBody{}, g.setMode)
-		add("DELETE /mode"+path, "recursive", "Delete the mode"+of, nil, modeBody{}, g.deleteMode)
+		add("GET /config"+path, "defaultToGlobal", "Get the configuration"+of, nil, catalog.Config{},
+			g.reads(onSettings(rights.Read), getConfig))
+		add("PUT /config"+path, "", "Change the configuration"+of, catalog.ConfigUpdate{}, catalog.ConfigUpdate{},
+			g.changes("AlterRegistryConfig", toConfigure, g.updateConfig))
+		add("DELETE /config"+path, "", "Delete the configuration"+of, nil, catalog.Config{},
+			g.changes("DeleteRegistryConfig", toConfigure, withoutBody(deleteConfig)))
+		add("GET /mode"+path, "defaultToGlobal", "Get the mode"+of, nil, modeBody{},
+			g.reads(onSettings(rights.Read), getMode))
+		add("PUT /mode"+path, "force", "Set the mode"+of, modeBody{}, modeBody{},
+			g.changes("AlterRegistryMode", toConfigure, g.setMode))
+		add("DELETE /mode"+path, "recursive", "Delete the mode"+of, nil, modeBody{},
+			g.changes("DeleteRegistryMode", toConfigure, withoutBody(deleteMode)))
 	}
-	add("GET /contexts", "contextPrefix"+paged, "List contexts.", nil, []string{}, g.listContexts)
-	add("DELETE /contexts/{context}", "", "Delete an empty context.", nil, nil, g.deleteContext)
-	add("GET /v1/metadata/id", "", "Get the ids of the cluster and the registry.", nil, clusterIDs{}, g.getClusterIDs)
-	add("GET /v1/metadata/version", "", "Get the version of the server.", nil, serverVersion{}, g.getServerVersion)
+	add("GET /contexts", "contextPrefix"+paged, "List contexts.", nil, []string{}, g.lists(listContexts))
+	add("DELETE /contexts/{context}", "", "Delete an empty context.", nil, nil,
+		g.changes("DeleteContext", toConfigure, deleteContext))
+	add("GET /v1/metadata/id", "", "Get the ids of the cluster and the registry.", nil, clusterIDs{},
+		forAnyLogin(g.getClusterIDs))
+	add("GET /v1/metadata/version", "", "Get the version of the server.", nil, serverVersion{},
+		forAnyLogin(g.getServerVersion))
 	return routes
 }
 

@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/formats/schemas/tags"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/registry/catalog"
+	"barnabas/internal/services/registry/rights"
 )
 
 // schemaResponse has no GUID, because older Java clients refuse unknown fields in this response.
@@ -34,37 +35,38 @@ func listTypes(*httpd.Request) (any, error) {
 	return []schemas.Type{schemas.JSON, schemas.Protobuf, schemas.Avro}, nil
 }
 
-func (g *registry) listSchemas(r *httpd.Request) (any, error) {
-	if err := refuseParams(r, "resourceType", "associationType", "lifecycle"); err != nil {
+func listSchemas(in view) (any, error) {
+	if err := refuseParams(in.r, "resourceType", "associationType", "lifecycle"); err != nil {
 		return nil, err
 	}
-	s := g.latest(r)
-	versions := s.WithPrefix(r.Query("subjectPrefix"), filterOf(r))
+	s := in.State
+	versions := s.WithPrefix(in.r.Query("subjectPrefix"), filterOf(in.r))
 	var aliases map[string][]string
-	if r.Flag("aliases") {
-		aliases = s.Aliases(r.Query("subjectPrefix"))
+	if in.r.Flag("aliases") {
+		aliases = visibleAliases(in)
 		for subject := range aliases {
-			versions = append(versions, s.Versions(subject, filterOf(r))...)
+			versions = append(versions, s.Versions(subject, filterOf(in.r))...)
 		}
 		sorting.SortFunc(versions, func(a, b *catalog.Version) int {
 			return cmp.Or(cmp.Compare(a.Subject, b.Subject), cmp.Compare(a.Version, b.Version))
 		})
 		versions = slices.Compact(versions)
 	}
-	if r.Flag("latestOnly") {
+	versions = in.Keep(rights.Read, versions)
+	if in.r.Flag("latestOnly") {
 		slices.Reverse(versions)
 		versions = slices.CompactFunc(versions, func(a, b *catalog.Version) bool { return a.Subject == b.Subject })
 		slices.Reverse(versions)
 	}
-	if ruleType := r.Query("ruleType"); ruleType != "" {
+	if ruleType := in.r.Query("ruleType"); ruleType != "" {
 		versions = slices.DeleteFunc(versions, func(v *catalog.Version) bool { return !v.HasRuleType(ruleType) })
 	}
-	versions, err := window(r, versions)
+	versions, err := window(in.r, versions)
 	size := 0
 	for _, v := range versions {
 		size += len(v.Schema) + versionBytes
 	}
-	err = cmp.Or(err, reserveResponse(r, size))
+	err = cmp.Or(err, reserveResponse(in.r, size))
 	if err != nil {
 		return nil, err
 	}
@@ -73,6 +75,19 @@ func (g *registry) listSchemas(r *httpd.Request) (any, error) {
 		response.Aliases = aliases[v.Subject]
 		return response
 	}), nil
+}
+
+// visibleAliases returns the aliases with the request's prefix that the caller may describe, by their targets.
+func visibleAliases(in view) map[string][]string {
+	visible := map[string][]string{}
+	for target, aliases := range in.State.Aliases(in.r.Query("subjectPrefix")) {
+		for _, alias := range aliases {
+			if in.May(rights.Describe, alias) {
+				visible[target] = append(visible[target], alias)
+			}
+		}
+	}
+	return visible
 }
 
 // versionBytes is about the JSON of a version beside its schema.
@@ -136,29 +151,28 @@ func (g *registry) getTextByID(r *httpd.Request) (any, error) {
 	return rawText(found.Schema), err
 }
 
-func (g *registry) usersOfID(r *httpd.Request) ([]*catalog.Version, error) {
-	g.latest(r)
-	s, v, err := g.findByID(r)
+func (g *registry) usersOfID(in view) ([]*catalog.Version, error) {
+	s, v, err := g.findByID(in.r)
 	if err != nil {
 		return nil, err
 	}
-	return s.UsersOf(catalog.ContextOf(v.Subject), v.ID, filterOf(r)), nil
+	return in.Keep(rights.Describe, s.UsersOf(catalog.ContextOf(v.Subject), v.ID, filterOf(in.r))), nil
 }
 
-func (g *registry) listSubjectsOfID(r *httpd.Request) (any, error) {
-	versions, err := g.usersOfID(r)
+func (g *registry) listSubjectsOfID(in view) (any, error) {
+	versions, err := g.usersOfID(in)
 	if err != nil {
 		return nil, err
 	}
-	return page(r, subjectsOf(versions), same)
+	return page(in.r, subjectsOf(versions), same)
 }
 
-func (g *registry) listVersionsOfID(r *httpd.Request) (any, error) {
-	versions, err := g.usersOfID(r)
+func (g *registry) listVersionsOfID(in view) (any, error) {
+	versions, err := g.usersOfID(in)
 	if err != nil {
 		return nil, err
 	}
-	return page(r, versions, func(v *catalog.Version) subjectVersion { return subjectVersion{Subject: v.Subject, Version: v.Version} })
+	return page(in.r, versions, func(v *catalog.Version) subjectVersion { return subjectVersion{Subject: v.Subject, Version: v.Version} })
 }
 
 func (g *registry) getByGUID(r *httpd.Request) (any, error) {
@@ -179,9 +193,9 @@ func (g *registry) getByGUID(r *httpd.Request) (any, error) {
 	return schemaResponse{Definition: found.Definition, SchemaTags: found.SchemaTags}, err
 }
 
-func (g *registry) listIDsOfGUID(r *httpd.Request) (any, error) {
+func listIDsOfGUID(in view) (any, error) {
 	ids := []contextID{}
-	for _, v := range g.latest(r).ByGUID(r.PathValue("guid")) {
+	for _, v := range in.Keep(rights.Describe, in.State.ByGUID(in.r.PathValue("guid"))) {
 		ids = append(ids, contextID{Context: catalog.ContextOf(v.Subject), ID: v.ID})
 	}
 	sorting.SortFunc(ids, func(a, b contextID) int { return cmp.Or(cmp.Compare(a.Context, b.Context), cmp.Compare(a.ID, b.ID)) })

@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -24,14 +25,14 @@ type serverVersion struct {
 	Version string `json:"version"`
 }
 
-func (g *registry) getConfig(r *httpd.Request) (any, error) {
-	if r.Flag("defaultToGlobal") {
-		return g.latest(r).ConfigInScope(scopeOf(r)), nil
+func getConfig(in view) (any, error) {
+	if in.r.Flag("defaultToGlobal") {
+		return in.State.ConfigInScope(scopeOf(in.r)), nil
 	}
-	return g.latest(r).Config(scopeOf(r))
+	return in.State.Config(scopeOf(in.r))
 }
 
-func (g *registry) updateConfig(r *httpd.Request) (any, error) {
+func (g *registry) updateConfig(r *httpd.Request) (decision, error) {
 	var update catalog.ConfigUpdate
 	members, err := g.readBody(r, &update)
 	if err != nil {
@@ -42,52 +43,53 @@ func (g *registry) updateConfig(r *httpd.Request) (any, error) {
 			update.Cleared = append(update.Cleared, name)
 		}
 	}
-	return change(g, r, func(s *catalog.Snapshot) (catalog.ConfigUpdate, []catalog.Record, error) {
-		records, err := s.UpdateConfig(scopeOf(r), update)
-		return update, records, err
-	})
+	return func(in view) (any, []catalog.Record, error) {
+		records, err := in.State.UpdateConfig(scopeOf(r), update)
+		return update, records, cmp.Or(err, in.CheckAlias(scopeOf(r), update.Alias))
+	}, nil
 }
 
-func (g *registry) deleteConfig(r *httpd.Request) (any, error) {
-	return change(g, r, func(s *catalog.Snapshot) (catalog.Config, []catalog.Record, error) { return s.DeleteConfig(scopeOf(r)) })
+func deleteConfig(in view) (any, []catalog.Record, error) {
+	return in.State.DeleteConfig(scopeOf(in.r))
 }
 
-func (g *registry) getMode(r *httpd.Request) (any, error) {
-	if r.Flag("defaultToGlobal") {
-		return modeBody{g.latest(r).ModeInScope(scopeOf(r))}, nil
+func getMode(in view) (any, error) {
+	if in.r.Flag("defaultToGlobal") {
+		return modeBody{in.State.ModeInScope(scopeOf(in.r))}, nil
 	}
-	mode, err := g.latest(r).Mode(scopeOf(r))
+	mode, err := in.State.Mode(scopeOf(in.r))
 	return modeBody{mode}, err
 }
 
-func (g *registry) setMode(r *httpd.Request) (any, error) {
+func (g *registry) setMode(r *httpd.Request) (decision, error) {
 	var body modeBody
-	if _, err := g.readBody(r, &body); err != nil {
-		return nil, err
-	}
-	mode, err := change(g, r, func(s *catalog.Snapshot) (catalog.Mode, []catalog.Record, error) {
-		return s.SetMode(scopeOf(r), string(body.Mode), r.Flag("force"))
-	})
-	return modeBody{mode}, err
+	_, err := g.readBody(r, &body)
+	return func(in view) (any, []catalog.Record, error) {
+		mode, records, err := in.State.SetMode(scopeOf(r), string(body.Mode), r.Flag("force"))
+		if mode == catalog.Import {
+			err = cmp.Or(in.CheckImport(), err)
+		}
+		return modeBody{mode}, records, err
+	}, err
 }
 
-func (g *registry) deleteMode(r *httpd.Request) (any, error) {
-	mode, err := change(g, r, func(s *catalog.Snapshot) (catalog.Mode, []catalog.Record, error) {
-		return s.DeleteMode(scopeOf(r), r.Flag("recursive"))
-	})
-	return modeBody{mode}, err
+func deleteMode(in view) (any, []catalog.Record, error) {
+	mode, records, err := in.State.DeleteMode(scopeOf(in.r), in.r.Flag("recursive"))
+	return modeBody{mode}, records, err
 }
 
-func (g *registry) listContexts(r *httpd.Request) (any, error) {
-	prefix := r.Query("contextPrefix")
-	return page(r, slices.DeleteFunc(g.latest(r).Contexts(), func(name string) bool { return !strings.HasPrefix(name, prefix) }), same)
+func listContexts(in view) (any, error) {
+	prefix := in.r.Query("contextPrefix")
+	return page(in.r, slices.DeleteFunc(in.Contexts(), func(name string) bool { return !strings.HasPrefix(name, prefix) }), same)
 }
 
-func (g *registry) deleteContext(r *httpd.Request) (any, error) {
-	return change(g, r, func(s *catalog.Snapshot) (any, []catalog.Record, error) {
-		records, err := s.DeleteContext(contextNamed(r.PathValue("context")))
+func deleteContext(r *httpd.Request) (decision, error) {
+	context := contextNamed(r.PathValue("context"))
+	r.Resource = "CONTEXT:" + context
+	return func(in view) (any, []catalog.Record, error) {
+		records, err := in.State.DeleteContext(context)
 		return nil, records, err
-	})
+	}, nil
 }
 
 func (g *registry) getClusterIDs(*httpd.Request) (any, error) {

@@ -10,6 +10,7 @@ import (
 	"barnabas/internal/formats/schemas/tags"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/registry/catalog"
+	"barnabas/internal/services/registry/rights"
 )
 
 // schemaRequest is the body of a registration, a lookup or a check.
@@ -81,29 +82,29 @@ func subjectsOf(versions []*catalog.Version) []string {
 	return slices.Compact(subjects)
 }
 
-func (g *registry) listSubjects(r *httpd.Request) (any, error) {
-	s := g.latest(r)
-	prefix := cmp.Or(r.Query("subjectPrefix"), ":*:")
-	filter := filterOf(r)
-	subjects := subjectsOf(s.WithPrefix(prefix, filter))
+func listSubjects(in view) (any, error) {
+	s := in.State
+	prefix := cmp.Or(in.r.Query("subjectPrefix"), ":*:")
+	filter := filterOf(in.r)
+	subjects := subjectsOf(in.Keep(rights.Describe, s.WithPrefix(prefix, filter)))
 	if filter == catalog.DeletedOnly {
 		subjects = slices.DeleteFunc(subjects, func(subject string) bool { return len(s.Versions(subject, catalog.Live)) > 0 })
 	}
-	return page(r, subjects, same)
+	return page(in.r, subjects, same)
 }
 
-func (g *registry) listVersions(r *httpd.Request) (any, error) {
-	s := g.latest(r)
-	filter := filterOf(r)
-	negative := r.Flag("deletedAsNegative")
+func listVersions(in view) (any, error) {
+	s := in.State
+	filter := filterOf(in.r)
+	negative := in.r.Flag("deletedAsNegative")
 	if negative && filter == catalog.Live {
 		filter = catalog.All
 	}
-	subject := s.Resolve(scopeOf(r))
+	subject := in.subject()
 	if _, err := s.ExistingVersions(subject, min(filter, catalog.All)); err != nil {
 		return nil, err
 	}
-	return page(r, s.Versions(subject, filter), func(v *catalog.Version) int32 {
+	return page(in.r, s.Versions(subject, filter), func(v *catalog.Version) int32 {
 		if negative && v.Deleted {
 			return -v.Version
 		}
@@ -112,24 +113,22 @@ func (g *registry) listVersions(r *httpd.Request) (any, error) {
 }
 
 // findVersion returns the version that the path names.
-func (g *registry) findVersion(r *httpd.Request, filter catalog.Filter) (*catalog.Snapshot, *catalog.Version, error) {
-	number, err := versionOf(r)
+func findVersion(in view, filter catalog.Filter) (*catalog.Version, error) {
+	number, err := versionOf(in.r)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	s := g.latest(r)
-	v, err := s.VersionInAnyContext(s.Resolve(scopeOf(r)), number, filter)
-	return s, v, err
+	return in.State.VersionInAnyContext(in.subject(), number, filter)
 }
 
-func (g *registry) getVersion(r *httpd.Request) (any, error) {
-	s, v, err := g.findVersion(r, filterOf(r))
-	return formatted(r, s, v, err)
+func getVersion(in view) (any, error) {
+	v, err := findVersion(in, filterOf(in.r))
+	return formatted(in.r, in.State, v, err)
 }
 
-func (g *registry) getVersionText(r *httpd.Request) (any, error) {
-	s, v, err := g.findVersion(r, filterOf(r))
-	response, err := formatted(r, s, v, err)
+func getVersionText(in view) (any, error) {
+	v, err := findVersion(in, filterOf(in.r))
+	response, err := formatted(in.r, in.State, v, err)
 	return rawText(response.Schema), err
 }
 
@@ -142,98 +141,85 @@ func rawText(text string) httpd.Raw {
 	return raw
 }
 
-func (g *registry) listReferrers(r *httpd.Request) (any, error) {
-	s, v, err := g.findVersion(r, catalog.All)
+func listReferrers(in view) (any, error) {
+	v, err := findVersion(in, catalog.All)
 	if err != nil {
 		return nil, err
 	}
 	var ids []int32
-	for _, referrer := range s.Referrers(v, filterOf(r)) {
+	for _, referrer := range in.Keep(rights.Describe, in.State.Referrers(v, filterOf(in.r))) {
 		ids = append(ids, referrer.ID)
 	}
 	sorting.Sort(ids)
-	return page(r, slices.Compact(ids), same)
+	return page(in.r, slices.Compact(ids), same)
 }
 
-func (g *registry) latestWithMetadata(r *httpd.Request) (any, error) {
-	keys := r.Queries("key")
-	values := r.Queries("value")
+func latestWithMetadata(in view) (any, error) {
+	keys := in.r.Queries("key")
+	values := in.r.Queries("value")
 	if len(keys) != len(values) {
 		return nil, httpd.Errorf(400, "Each key needs a value.")
 	}
-	s := g.latest(r)
-	versions, err := s.ExistingVersions(s.Resolve(scopeOf(r)), filterOf(r))
+	s := in.State
+	versions, err := s.ExistingVersions(in.subject(), filterOf(in.r))
 	for _, v := range slices.Backward(versions) {
 		matches := v.Metadata != nil
 		for i, key := range keys {
 			matches = matches && v.Metadata.Properties[key] == values[i]
 		}
 		if matches {
-			return formatted(r, s, v, nil)
+			return formatted(in.r, s, v, nil)
 		}
 	}
 	return nil, cmp.Or(err, catalog.SchemaNotFound())
 }
 
-func (g *registry) lookUp(r *httpd.Request) (any, error) {
-	request, err := g.readSchema(r)
-	if err != nil {
-		return nil, err
-	}
-	s := g.latest(r)
-	v, err := s.Search(s.Resolve(scopeOf(r)), request, filterOf(r))
-	return formatted(r, s, v, err)
+func lookUp(in view) (any, error) {
+	v, err := in.State.Search(in.subject(), in.schema, filterOf(in.r))
+	return formatted(in.r, in.State, v, err)
 }
 
-func (g *registry) register(r *httpd.Request) (any, error) {
-	request, err := g.readSchema(r)
-	if err != nil {
-		return nil, err
-	}
-	return g.addVersion(r, func(s *catalog.Snapshot, subject string, takenID int32) (*catalog.Version, []catalog.Record, error) {
-		return s.Register(subject, request, takenID)
-	})
+func register(in view) (any, []catalog.Record, error) {
+	subject := in.changedSubject()
+	v, records, err := in.State.Register(subject, in.Limit(subject, in.schema), in.takenID(catalog.ContextOf(subject)))
+	return registered(in, v, records, err)
 }
 
-func (g *registry) tagVersion(r *httpd.Request) (any, error) {
+func (g *registry) tagVersion(r *httpd.Request) (decision, error) {
 	var request catalog.TagRequest
 	_, bodyErr := g.readBody(r, &request)
 	number, err := versionOf(r)
-	if err := cmp.Or(bodyErr, err); err != nil {
-		return nil, err
+	return func(in view) (any, []catalog.Record, error) {
+		subject := in.changedSubject()
+		v, records, err := in.State.TagVersion(subject, number, request, in.takenID(catalog.ContextOf(subject)))
+		return registered(in, v, records, err)
+	}, cmp.Or(bodyErr, err)
+}
+
+// registered completes the decision of a registration. v is new if there are records.
+func registered(in view, v *catalog.Version, records []catalog.Record, err error) (any, []catalog.Record, error) {
+	if err == nil && len(records) > 0 {
+		err = in.CheckNewVersion(v, in.schema)
 	}
-	return g.addVersion(r, func(s *catalog.Snapshot, subject string, takenID int32) (*catalog.Version, []catalog.Record, error) {
-		return s.TagVersion(subject, number, request, takenID)
-	})
+	response, err := formatted(in.r, in.State, v, err)
+	return registerResponse{
+		ID:         response.ID,
+		Version:    response.Version,
+		GUID:       response.GUID,
+		Definition: response.Definition,
+	}, records, err
 }
 
-func (g *registry) addVersion(r *httpd.Request,
-	register func(s *catalog.Snapshot, subject string, takenID int32) (*catalog.Version, []catalog.Record, error)) (any, error) {
-	return changeWithIDs(g, r, func(s *catalog.Snapshot, takenID func(string) int32) (registerResponse, []catalog.Record, error) {
-		subject := s.Resolve(scopeOf(r))
-		v, records, err := register(s, subject, takenID(catalog.ContextOf(subject)))
-		response, err := formatted(r, s, v, err)
-		return registerResponse{
-			ID:         response.ID,
-			Version:    response.Version,
-			GUID:       response.GUID,
-			Definition: response.Definition,
-		}, records, err
-	})
-}
-
-func (g *registry) check(r *httpd.Request) (any, error) {
-	request, err := g.readSchema(r)
+func check(in view) (_ any, err error) {
 	number := int32(catalog.AllVersions)
-	if err == nil && r.PathValue("version") != "" {
-		number, err = versionOf(r)
+	if in.r.PathValue("version") != "" {
+		number, err = versionOf(in.r)
 	}
 	if err != nil {
 		return nil, err
 	}
-	s := g.latest(r)
-	problems, err := s.Check(s.Resolve(scopeOf(r)), request, number)
-	if !r.Flag("verbose") {
+	problems, err := in.State.Check(in.subject(), in.Limit(in.subject(), in.schema), number)
+	if !in.r.Flag("verbose") {
 		return verdict{Compatible: len(problems) == 0}, err
 	}
 	// With verbose, Confluent's registry reports an invalid schema as incompatible, not as an error.
@@ -244,22 +230,17 @@ func (g *registry) check(r *httpd.Request) (any, error) {
 	return verdict{Compatible: len(problems) == 0, Messages: append([]string{}, problems...)}, err
 }
 
-func (g *registry) deleteVersion(r *httpd.Request) (any, error) {
+func deleteVersion(r *httpd.Request) (decision, error) {
 	number, err := versionOf(r)
-	if err != nil {
-		return nil, err
-	}
-	return change(g, r, func(s *catalog.Snapshot) (int32, []catalog.Record, error) {
-		v, records, err := s.DeleteVersion(s.Resolve(scopeOf(r)), number, r.Flag("permanent"))
+	return func(in view) (any, []catalog.Record, error) {
+		v, records, err := in.State.DeleteVersion(in.changedSubject(), number, r.Flag("permanent"))
 		if err == nil {
 			number = v // a retry after an unknown outcome must not delete the version before it
 		}
 		return v, records, err
-	})
+	}, err
 }
 
-func (g *registry) deleteSubject(r *httpd.Request) (any, error) {
-	return change(g, r, func(s *catalog.Snapshot) ([]int32, []catalog.Record, error) {
-		return s.DeleteSubject(s.Resolve(scopeOf(r)), r.Flag("permanent"))
-	})
+func deleteSubject(in view) (any, []catalog.Record, error) {
+	return in.State.DeleteSubject(in.changedSubject(), in.r.Flag("permanent"))
 }

@@ -28,6 +28,10 @@ func parseLevel(text string) (Level, error) {
 const meaningAdvice = "add a new field instead or, if every consumer reads a record with the schema that wrote it, register with force=true " +
 	"or set the subject's compatibility to NONE for this one version (barnabas manual registry/schema-compatibility#changes-of-meaning)"
 
+// sharedAdvice follows the problems that the level NONE would have accepted.
+const sharedAdvice = "all users share this subject, so it is checked at level BACKWARD until an administrator sets NONE on the subject itself " +
+	"or gives it to a team (barnabas manual registry/rights#shared-subjects)"
+
 // incompatibilities returns why the candidate cannot follow the versions under a configuration. It reports
 // the newest version with which there is a problem.
 func (s *Snapshot) incompatibilities(c *candidate, config Config, versions []*Version) (problems []string) {
@@ -118,6 +122,12 @@ func (s *Snapshot) unlessAllowed(problems []string, reader, writer side, policy 
 	return problems
 }
 
+// raisesLevel implements Request.MustBeCompatible.
+func (s *Snapshot) raisesLevel(c *candidate, config Config) bool {
+	own, set := s.configs.Get(c.subject)
+	return c.MustBeCompatible && !c.Force && config.Level == "NONE" && (!set || own.Level != "NONE")
+}
+
 // problems returns why the candidate cannot follow the versions under a configuration.
 func (s *Snapshot) problems(c *candidate, config Config, versions []*Version) (problems []string, err error) {
 	if s.validatesFields(config) {
@@ -126,7 +136,15 @@ func (s *Snapshot) problems(c *candidate, config Config, versions []*Version) (p
 	if err != nil {
 		return nil, err
 	}
-	return append(problems, s.incompatibilities(c, config, config.sameGroup(c.Metadata, versions))...), nil
+	raised := s.raisesLevel(c, config)
+	if raised {
+		config.Level = "BACKWARD"
+	}
+	found := s.incompatibilities(c, config, config.sameGroup(c.Metadata, versions))
+	if raised && len(found) > 0 {
+		found = append(found, sharedAdvice)
+	}
+	return append(problems, found...), nil
 }
 
 // AllVersions makes Check use the versions that a registration would.

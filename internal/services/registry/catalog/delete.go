@@ -77,8 +77,7 @@ func (s *Snapshot) removal(versions []*Version, permanent bool) (records []Recor
 	for _, v := range versions {
 		for _, referrer := range s.Referrers(v, filter) {
 			if !slices.Contains(versions, referrer) {
-				return nil, httpd.Errorf(CodeReferenceExists, "Version %d of subject '%s' is referenced by version %d of subject '%s'.",
-					v.Version, v.Subject, referrer.Version, referrer.Subject)
+				return nil, &ReferencedError{Target: v, Referrer: referrer}
 			}
 		}
 		if permanent {

@@ -28,6 +28,16 @@ const (
 	CodeTimeout               = 50002
 )
 
+// ReferencedError refuses the deletion of a version to which another refers. It wraps an httpd.Error.
+type ReferencedError struct{ Target, Referrer *Version }
+
+func (e *ReferencedError) Error() string { return e.Unwrap().Error() }
+
+func (e *ReferencedError) Unwrap() error {
+	return httpd.Errorf(CodeReferenceExists, "Version %d of subject '%s' is referenced by version %d of subject '%s'.",
+		e.Target.Version, e.Target.Subject, e.Referrer.Version, e.Referrer.Subject)
+}
+
 func subjectNotFound(subject string) error {
 	return httpd.Errorf(CodeSubjectNotFound, "Subject '%s' not found.", subject)
 }

@@ -29,6 +29,13 @@ type Request struct {
 	// Normalize and Force are the query parameters of those names.
 	Normalize bool `json:"-"`
 	Force     bool `json:"-"`
+	// MustBeCompatible replaces the level NONE with BACKWARD, unless the subject itself has that level.
+	MustBeCompatible bool `json:"-"`
+}
+
+// IsSelfContained reports whether the request has its whole schema, and takes no part of it from the subject.
+func (r *Request) IsSelfContained() bool {
+	return strings.TrimSpace(r.Schema) != "" && !r.PropagateTags
 }
 
 // candidate is a request whose schema has been parsed and brought into its stored form.

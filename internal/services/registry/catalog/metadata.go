@@ -59,6 +59,14 @@ func (d *Definition) inherit(settings Settings, live []*Version) {
 	d.RuleSet = mergeRules(mergeRules(settings.DefaultRuleSet, d.RuleSet), settings.OverrideRuleSet)
 }
 
+// InheritsAnnotations reports whether a version that is to be added has the metadata and rules that it would
+// get from a request without any.
+func (s *Snapshot) InheritsAnnotations(v *Version) bool {
+	var plain Definition
+	plain.inherit(s.ConfigInScope(v.Subject).Settings, s.Versions(v.Subject, Live))
+	return plain.annotations() == v.annotations()
+}
+
 // setVersionProperty writes the number of a version into its metadata.
 func (d *Definition) setVersionProperty(number int32) {
 	d.Metadata = mergeMetadata(d.Metadata, &Metadata{Properties: map[string]string{versionProperty: strconv.Itoa(int(number))}})

@@ -172,6 +172,16 @@ func (s *Snapshot) Referrers(v *Version, filter Filter) []*Version {
 	return scan(&s.referrers, versionKey(v.Subject, v.Version), filter)
 }
 
+// IsReferenced reports whether any version refers to a number of a subject. Other registries have stored Latest as one.
+func (s *Snapshot) IsReferenced(subject string, number int32) (found bool) {
+	prefix := versionKey(subject, number)
+	s.referrers.Ascend(prefix, func(key string, _ *Version) bool {
+		found = strings.HasPrefix(key, prefix)
+		return false
+	})
+	return found && !strings.Contains(subject, separator)
+}
+
 // Contexts returns the names of all contexts.
 func (s *Snapshot) Contexts() []string {
 	names := slices.Concat([]string{DefaultContext}, s.contexts.Keys(), s.populations.Keys())

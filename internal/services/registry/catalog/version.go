@@ -32,6 +32,9 @@ func (r Reference) target(context string) string {
 	return Canonical(r.Subject)
 }
 
+// Target returns the subject that the reference means in a schema of the referrer.
+func (r Reference) Target(referrer string) string { return r.target(ContextOf(referrer)) }
+
 // Metadata is what users attach to a schema.
 type Metadata struct {
 	Tags       map[string][]string `json:"tags,omitempty"`
