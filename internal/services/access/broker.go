@@ -7,7 +7,11 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
+	"net"
+	"strconv"
 	"strings"
+	"sync/atomic"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -21,6 +25,12 @@ import (
 	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/security/credentials/login"
 	"barnabas/internal/security/credentials/props"
+)
+
+// The refusals of a broker. Both have the status 401.
+var (
+	ErrRejected    error = httpd.Errorf(CodeNotAuthenticated, "Kafka has rejected the credentials.")
+	ErrUnsupported error = httpd.Errorf(CodeNotAuthenticated, "Kafka does not accept this kind of credentials.")
 )
 
 // Brokers says where and how callers log in.
@@ -43,6 +53,14 @@ type Login struct {
 	Unconfirmed bool
 }
 
+// Permit returns an error for a change by an unconfirmed login, whose user may have been deleted.
+func (l Login) Permit(r *httpd.Request) error {
+	if l.Unconfirmed && r.IsChange() {
+		return httpd.Errorf(503, "Kafka cannot confirm the credentials now, so only reading is possible.")
+	}
+	return nil
+}
+
 // SASL returns the mechanism that logs in with credentials.
 func (b Brokers) SASL(c Credentials) (sasl.Mechanism, error) {
 	if c.User == "" {
@@ -51,27 +69,61 @@ func (b Brokers) SASL(c Credentials) (sasl.Mechanism, error) {
 	return login.New(b.Mechanism, nil, props.Map{"username": c.User, "password": c.Secret})
 }
 
-// LogIn is the Check of a real cluster. It uses a new client, because open connections outlive a password.
-func (b Brokers) LogIn(ctx context.Context, c Credentials) (Login, error) {
+// Check returns the Check of a real cluster. It bootstraps from the configured servers and from the brokers
+// of its last login, so that the loss of either does not keep a revoked user alive.
+func (b Brokers) Check() Check {
+	var known atomic.Pointer[knownBrokers]
+	return func(ctx context.Context, c Credentials) (Login, error) {
+		connection := withoutLogin(b.Connection)
+		known.Load().addTo(connection)
+		cluster, err := b.describeAs(ctx, connection, c)
+		if err != nil {
+			return Login{}, err
+		}
+		known.Store(&knownBrokers{list: cluster.Brokers, at: time.Now()})
+		return Login{Principal: b.principal(c), Administrator: includes(cluster.ClusterAuthorizedOperations, kmsg.ACLOperationAlter)}, nil
+	}
+}
+
+// describeAs logs in with a new client, because open connections outlive a password.
+func (b Brokers) describeAs(ctx context.Context, connection client.Properties, c Credentials) (*kmsg.DescribeClusterResponse, error) {
 	mechanism, err := b.SASL(c)
 	if err != nil {
-		return Login{}, httpd.Errorf(CodeNotAuthenticated, "The credentials cannot be used: %v", err)
+		return nil, httpd.Errorf(CodeNotAuthenticated, "The credentials cannot be used: %v", err)
 	}
-	admin, conn, err := openAdmin(withoutLogin(b.Connection), clientopt.SASL(mechanism), client.Logger(slog.New(slog.DiscardHandler)))
+	admin, conn, err := openAdmin(connection, clientopt.SASL(mechanism), client.Logger(slog.New(slog.DiscardHandler)))
 	if err != nil {
-		return Login{}, err
+		return nil, err
 	}
-	administrator, err := isAdministrator(ctx, conn)
+	cluster, err := describeCluster(ctx, conn)
 	err = errors.Join(err, admin.Close())
 	switch {
 	case errors.Is(err, kerr.UnsupportedSaslMechanism):
-		return Login{}, httpd.Errorf(CodeNotAuthenticated, "Kafka does not accept this kind of credentials (%s).", mechanism.Name())
+		return nil, ErrUnsupported
 	case errors.Is(err, kerr.SaslAuthenticationFailed):
-		return Login{}, httpd.Errorf(CodeNotAuthenticated, "Kafka has rejected the credentials.")
-	case err != nil:
-		return Login{}, err
+		return nil, ErrRejected
 	}
-	return Login{Principal: b.principal(c), Administrator: administrator}, nil
+	return cluster, err
+}
+
+// knownBrokers are those of a successful login.
+type knownBrokers struct {
+	list []kmsg.DescribeClusterResponseBroker
+	at   time.Time
+}
+
+// addTo puts recent brokers before the bootstrap servers of a client. k may be nil.
+func (k *knownBrokers) addTo(connection client.Properties) {
+	// Advertised names must be used as they are.
+	resolves := strings.EqualFold(strings.TrimSpace(connection["client.dns.lookup"]), "resolve_canonical_bootstrap_servers_only")
+	if k == nil || resolves || time.Since(k.at) > maxOutage {
+		return
+	}
+	var servers []string
+	for _, broker := range k.list {
+		servers = append(servers, net.JoinHostPort(broker.Host, strconv.Itoa(int(broker.Port))))
+	}
+	connection["bootstrap.servers"] = strings.Join(append(servers, connection["bootstrap.servers"]), ",")
 }
 
 // principal reads a token without verifying it, so a broker must have accepted that token.
@@ -112,13 +164,18 @@ func openAdmin(properties client.Properties, options ...client.Option) (admin *c
 
 // isAdministrator reports whether the login of a connection has Alter on the cluster.
 func isAdministrator(ctx context.Context, conn *adminconn.Conn) (bool, error) {
+	cluster, err := describeCluster(ctx, conn)
+	return err == nil && includes(cluster.ClusterAuthorizedOperations, kmsg.ACLOperationAlter), err
+}
+
+func describeCluster(ctx context.Context, conn *adminconn.Conn) (*kmsg.DescribeClusterResponse, error) {
 	request := kmsg.NewPtrDescribeClusterRequest()
 	request.IncludeClusterAuthorizedOperations = true
 	response, err := request.RequestWith(ctx, adminconn.Route(conn.Any))
 	if err != nil {
-		return false, err
+		return nil, err
 	}
-	return includes(response.ClusterAuthorizedOperations, kmsg.ACLOperationAlter), adminconn.ResponseError(response.ErrorCode, response.ErrorMessage)
+	return response, adminconn.ResponseError(response.ErrorCode, response.ErrorMessage)
 }
 
 // includes reads a field of authorized operations. It is negative if the broker has left it out.

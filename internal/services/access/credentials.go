@@ -1,6 +1,7 @@
 package access
 
 import (
+	"encoding/base64"
 	"net/http"
 	"strings"
 
@@ -33,6 +34,21 @@ func CredentialsOf(r *http.Request) (Credentials, error) {
 		return Credentials{Secret: strings.TrimSpace(token)}, nil
 	}
 	return Credentials{}, httpd.Errorf(CodeNotAuthenticated, "The request needs the credentials of a Kafka user: HTTP Basic or a Bearer token.")
+}
+
+// Usable reports whether credentials that did not come from CredentialsOf can be sent to a broker.
+func (c Credentials) Usable() bool { return isUsable(c.Secret) && (c.User == "" || isUsable(c.User)) }
+
+// Authorization returns that header, with which a service passes the credentials to another. It is empty for
+// a name with a colon, which HTTP Basic would read as another user's.
+func (c Credentials) Authorization() string {
+	switch {
+	case c.User == "":
+		return "Bearer " + c.Secret
+	case strings.Contains(c.User, ":"):
+		return ""
+	}
+	return "Basic " + base64.StdEncoding.EncodeToString([]byte(c.User+":"+c.Secret))
 }
 
 // isUsable refuses control characters, because they separate the fields of PLAIN and OAUTHBEARER.

@@ -14,7 +14,7 @@
 // Files:
 //
 //	credentials.go  the Authorization header
-//	broker.go       one login at a broker
+//	broker.go       a login at a broker
 //	logins.go       the results of logins, and when they are repeated
 //	rules.go        the ACLs of one moment
 //	watcher.go      reading them

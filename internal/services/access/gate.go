@@ -48,9 +48,12 @@ func ReadConfig(s *httpd.Settings, own client.Properties) Config {
 	return Config{Own: own, Callers: Brokers{
 		Connection: connection,
 		Mechanism:  s.Choice(mechanismKey, mechanisms...),
-		Claim:      s.Text("authentication.kafka.sub.claim.name", "sub"),
+		Claim:      ReadClaim(s),
 	}}
 }
+
+// ReadClaim reads the key for Brokers.Claim.
+func ReadClaim(s *httpd.Settings) string { return s.Text("authentication.kafka.sub.claim.name", "sub") }
 
 // Gate authenticates the requests of a service, and gives each its Caller.
 type Gate struct {
@@ -64,7 +67,7 @@ func OpenGate(c Config, log *slog.Logger) (*Gate, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Gate{Watcher: watcher, logins: NewLogins(c.Callers.LogIn)}, nil
+	return &Gate{Watcher: watcher, logins: NewLogins(c.Callers.Check())}, nil
 }
 
 // Close closes the connections to Kafka.
@@ -92,8 +95,8 @@ func (g *Gate) Authenticate(r *httpd.Request) error {
 	if err := caller.limitTo(r); err != nil {
 		return err
 	}
-	if login.Unconfirmed && r.IsChange() {
-		return httpd.Errorf(503, "Kafka cannot confirm the credentials now, so only reading is possible.")
+	if err := login.Permit(r); err != nil {
+		return err
 	}
 	if g.Rules() == nil && !caller.IsAdministrator() && g.Refresh(r.Context()) == nil {
 		return g.Ready()

@@ -57,6 +57,9 @@ type accepted struct {
 	confirmed time.Time
 	// at is the same or, for an unconfirmed login, when the last check gave up.
 	at time.Time
+	// revoked is true if Kafka has since rejected the credentials. Their checks still count as repeated
+	// ones, so that a stream that missed the rejection does not wait behind failed logins.
+	revoked bool
 }
 
 // attempt is a check in progress. Its result may be read once done is closed.
@@ -160,7 +163,7 @@ func (l *Logins) lookUp(c Credentials) (last accepted, known bool, check *attemp
 	slots := l.firstSlots
 	if found := l.accepted[key]; found != nil {
 		last = *found
-		known = true
+		known = !found.revoked
 		slots = l.repeatSlots
 	}
 	if known && time.Since(last.at) < recheckAge {
@@ -189,9 +192,11 @@ func (l *Logins) run(key Key, c Credentials, slots chan struct{}, check *attempt
 		check.login = login
 	case httpd.HasStatus(err, 401):
 		l.responded = time.Now()
-		delete(l.accepted, key)
+		if last != nil {
+			last.revoked = true
+		}
 		check.err = err
-	case last != nil && l.isOutageLocked(last, check):
+	case last != nil && !last.revoked && l.isOutageLocked(last, check):
 		last.login.Unconfirmed = true
 		last.at = time.Now()
 		check.login = last.login

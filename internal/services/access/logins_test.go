@@ -238,3 +238,19 @@ func FuzzPrincipalOfAToken(f *testing.F) {
 		}
 	})
 }
+
+func TestRevokedCallerLearnsItDuringAFloodOfLogins(t *testing.T) {
+	withLogins(t, func(t *testing.T, kafka *fakeKafka, logins *Logins) {
+		expect(t, logins, right("shop"), "accepted")
+		for range maxChecks {
+			logins.firstSlots <- struct{}{}
+		}
+		kafka.with(func() { kafka.deleted["shop"] = true })
+		time.Sleep(recheckAge)
+		expect(t, logins, right("shop"), "accepted") // the check that this starts has no waiting request
+		time.Sleep(time.Second)
+		expect(t, logins, right("shop"), "401")
+		kafka.with(func() { kafka.down = true })
+		expect(t, logins, right("shop"), "503")
+	})
+}
