@@ -188,6 +188,11 @@ func (s Stream) Read(p []byte) (int, error) {
 	return s.r.Body.Read(p)
 }
 
+// InterruptRead makes a Read that is waiting fail.
+func (s Stream) InterruptRead() {
+	_ = http.NewResponseController(s.r.writer).SetReadDeadline(time.Now()) // it fails only for a closed connection
+}
+
 // Write adds to the response.
 func (s Stream) Write(p []byte) (int, error) {
 	before := s.r.written

@@ -80,3 +80,12 @@ func checkHost(host string) error {
 	}
 	return invalid("The host %q matches no client. A host is an IP address, a CIDR block or *; names are not resolved.", host)
 }
+
+// SummarizeACLs describes ACLs in one line, for a log.
+func SummarizeACLs(acls []client.ACL) string {
+	lines := make([]string, len(acls))
+	for i, a := range acls {
+		lines[i] = strings.Join([]string{a.Permission, a.Principal, "from", a.Host, a.Operation, "on", a.PatternType, a.ResourceType + ":" + a.ResourceName}, " ")
+	}
+	return strings.Join(lines, "; ")
+}

@@ -35,10 +35,11 @@ var servicesFaults = []fault{
 	},
 	{
 		name:    "login_cached_without_its_password",
-		file:    "internal/services/restproxy/callers.go",
-		is:      `"\x00" + given.secret`,
-		becomes: `"\x00" + map[bool]string{false: given.secret}[PLANTED]`,
+		file:    "internal/services/access/logins.go",
+		is:      "append(text, c.Secret...)",
+		becomes: "append(text, map[bool]string{false: c.Secret}[PLANTED]...)",
 		test:    "TestALoginIsTrustedOnlyForItsOwnCredentials",
+		testDir: "internal/services/restproxy",
 	},
 	{
 		name:    "offsets_of_other_topics_deleted",

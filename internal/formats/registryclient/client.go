@@ -86,6 +86,7 @@ type Client struct {
 	preferred atomic.Int32              // the index of the URL that last responded
 	maxWait   time.Duration             // see WaitWhenThrottled
 	cache     cache
+	offer     offer
 	parsing   chan struct{} // holds a token for each schema that is being parsed
 }
 

@@ -102,6 +102,7 @@ func (c *Client) callOne(ctx context.Context, method, url string, body []byte, r
 			return err
 		}
 	}
+	c.offer.addTo(request)
 	r, err := c.http.Do(request)
 	if err != nil {
 		return err
@@ -113,6 +114,9 @@ func (c *Client) callOne(ctx context.Context, method, url string, body []byte, r
 	}
 	if r.StatusCode == http.StatusOK {
 		return decodeResult(method, data, response)
+	}
+	if c.offer.answers(request, r.StatusCode) {
+		return c.callOne(ctx, method, url, body, response)
 	}
 	refusal := &Error{Status: r.StatusCode, retryAfter: retryAfter(r)}
 	if json.Unmarshal(data, refusal) != nil || refusal.Code == 0 {

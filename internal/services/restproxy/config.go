@@ -10,6 +10,7 @@ import (
 	"barnabas/client"
 	"barnabas/internal/formats/registryclient"
 	"barnabas/internal/httpd"
+	"barnabas/internal/services/access"
 	"barnabas/internal/services/restproxy/apiv2"
 	"barnabas/internal/services/restproxy/backend"
 )
@@ -27,7 +28,7 @@ type config struct {
 
 func readConfig(properties map[string]string, log *slog.Logger) (config, error) {
 	s := httpd.NewSettings(properties)
-	c := config{http: httpd.ReadConfigWith(s, DefaultPort, "KAFKA"), v2: s.Bool("api.v2.enable", true), v3: s.Bool("api.v3.enable", true)}
+	c := config{http: httpd.ReadConfigWith(s, DefaultPort, access.Method), v2: s.Bool("api.v2.enable", true), v3: s.Bool("api.v3.enable", true)}
 	// These come before the prefix consumer. is read.
 	c.consumers = apiv2.Config{
 		Slots:           make(chan struct{}, s.Int("consumer.instances.max", 256, 0, 1<<20)),

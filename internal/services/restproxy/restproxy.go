@@ -11,7 +11,6 @@ import (
 	"errors"
 	"net/http"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -55,14 +54,9 @@ func Run(ctx context.Context, properties map[string]string, env httpd.Environmen
 		service.Routes = cs.serve(own.routes)
 		service.Authenticate = cs.authenticate
 		ready = cs.reachable
-		expiring, stop := context.WithCancel(ctx)
-		var expiry sync.WaitGroup
-		expiry.Go(func() { cs.expire(expiring) })
-		defer func() {
-			stop()
-			expiry.Wait()
-			cs.close()
-		}()
+		defer cs.close()
+	} else if c.http.Authentication.Users != nil {
+		service.Routes = watchUsers(own.routes, c.http.Authentication)
 	}
 	server, err := httpd.Start(c.http, service, env.Log)
 	if err != nil {

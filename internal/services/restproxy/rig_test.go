@@ -3,6 +3,7 @@ package restproxy_test
 import (
 	"context"
 	"encoding/json"
+	"io"
 	"log/slog"
 	"regexp"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"barnabas/client"
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/httpd"
+	"barnabas/internal/security/auditline"
 	"barnabas/internal/services/restproxy"
 	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
@@ -29,13 +31,18 @@ func check(t *testing.T, err error) {
 // run starts a proxy on a free port. It stops at the end of the test at the latest.
 func run(t *testing.T, properties map[string]string) (url string, stop func()) {
 	t.Helper()
+	return runWithLog(t, properties, t.Output())
+}
+
+func runWithLog(t *testing.T, properties map[string]string, log io.Writer) (url string, stop func()) {
+	t.Helper()
 	properties["listeners"] = "http://127.0.0.1:0"
 	properties["access.log.enable"] = "false"
 	ctx, cancel := context.WithCancel(context.Background())
 	ready := make(chan string, 1)
 	done := make(chan error, 1)
 	go func() {
-		done <- restproxy.Run(ctx, properties, httpd.Environment{Log: slog.New(slog.NewTextHandler(t.Output(), nil)), Ready: func(urls []string) { ready <- urls[0] }})
+		done <- restproxy.Run(ctx, properties, httpd.Environment{Log: slog.New(auditline.NewTextHandler(log, nil)), Ready: func(urls []string) { ready <- urls[0] }})
 		close(ready)
 	}()
 	stop = sync.OnceFunc(func() {

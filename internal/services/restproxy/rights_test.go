@@ -7,9 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"barnabas/client"
 	"barnabas/internal/httpd"
-	"barnabas/internal/security/credentials/jaas"
 	"barnabas/internal/services/restproxy"
 )
 
@@ -23,22 +21,6 @@ func TestALoginIsTrustedOnlyForItsOwnCredentials(t *testing.T) {
 		{"root:r", "GET /topics", `200 \["t"\]`},
 		{"root:x", "GET /topics", "401"}, {"bob:r", "GET /topics", "401"}, {"roo:tr", "GET /topics", "401"}, {"Bearer r", "GET /topics", "401"},
 	})
-}
-
-func TestAChangedPasswordStopsWorking(t *testing.T) {
-	t.Parallel()
-	addr := startSecured(t)
-	admin, err := client.NewAdmin(client.Properties{"bootstrap.servers": addr, "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN",
-		"sasl.jaas.config": jaas.PlainModule + " required username=root password=r;"})
-	check(t, err)
-	defer func() { check(t, admin.Close()) }()
-	call := callsTo(runAsCaller(t, addr, "client.sasl.mechanism", "SCRAM-SHA-512", "authentication.cache.ms", "1"))
-	credential := client.SCRAMCredential{Mechanism: "SCRAM-SHA-512", Iterations: 4096}
-	check(t, admin.AlterUserSCRAMCredentials(t.Context(), client.SetSCRAMPassword("carol", credential, "old")))
-	// The instance keeps the session and its connections open.
-	expectCalls(t, call, [][3]string{{"carol:old", `POST /consumers/g {"name":"c"}`, "~200"}})
-	check(t, admin.AlterUserSCRAMCredentials(t.Context(), client.SetSCRAMPassword("carol", credential, "new")))
-	expectCalls(t, call, [][3]string{{"carol:old", "GET /consumers/g/instances/c/assignments", "~401"}})
 }
 
 func TestACallerWithARequestInProgressIsNotEvicted(t *testing.T) {

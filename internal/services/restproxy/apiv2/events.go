@@ -120,7 +120,7 @@ func (t *tail) assign(ctx context.Context, atEnd, first bool) error {
 	return err
 }
 
-// run sends events until the client leaves, the server stops or Kafka fails. The client then
+// run sends events until the client leaves, the server stops, the caller is revoked or Kafka fails. The client then
 // reconnects with the last id.
 func (t *tail) run(ctx context.Context) {
 	t.appendID() // lets a client resume that has received no record yet
@@ -138,7 +138,9 @@ func (t *tail) run(ctx context.Context) {
 				err = t.appendEvent(ctx, r)
 			}
 		}
-		if ctx.Err() != nil {
+		if revoked := backend.Revocation(ctx); revoked != nil {
+			err = revoked
+		} else if ctx.Err() != nil {
 			return
 		}
 		if err != nil {

@@ -17,6 +17,7 @@ import (
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/httpd"
 	"barnabas/internal/protocol/adminconn"
+	"barnabas/internal/security/acl"
 	"barnabas/internal/services/restproxy/backend"
 )
 
@@ -55,10 +56,14 @@ func addACLs(t *table) {
 		filter = append(filter, httpd.Param{Name: name, Type: "string", Description: "Selects the ACLs with this value."})
 	}
 	t.add("GET /acls", "Search ACLs.", nil, list[aclData]{}, call.listACLs).Params = filter
-	t.add("DELETE /acls", "Delete the ACLs that match. resource_type, pattern_type, operation and permission are required, and may be ANY.",
-		nil, deletedACLs{}, call.deleteACLs).Params = filter
-	t.add("POST /acls", "Create an ACL.", binding{}, nil, call.createACL).Status = 201
-	t.add("POST /acls:batch", "Create several ACLs.", aclBatch{}, nil, call.createACLBatch)
+	remove := t.add("DELETE /acls", "Delete the ACLs that match. resource_type, pattern_type, operation and permission are required, and may be ANY.",
+		nil, deletedACLs{}, call.deleteACLs)
+	remove.Params = filter
+	remove.Change = "DeleteAcls"
+	create := t.add("POST /acls", "Create an ACL.", binding{}, nil, call.createACL)
+	create.Status = 201
+	create.Change = "CreateAcls"
+	t.add("POST /acls:batch", "Create several ACLs.", aclBatch{}, nil, call.createACLBatch).Change = "CreateAcls"
 }
 
 // filter checks the enumerations of b, which may be in any case. An empty one has the value fallback.
@@ -145,6 +150,7 @@ func (c call) deleteACLs() (any, error) {
 	ctx, cancel := context.WithTimeout(c.Context(), aclTimeout)
 	defer cancel()
 	acls, err := c.Admin.DeleteACLs(ctx, f)
+	c.SetDetail("acls", adminops.SummarizeACLs(acls))
 	deleted := deletedACLs{Data: []aclData{}}
 	for _, a := range acls {
 		deleted.Data = append(deleted.Data, c.aclData(a))
@@ -159,6 +165,7 @@ func (c call) createACL() (any, error) {
 		err = c.createACLs([]binding{b})
 	}
 	if err == nil {
+		b.Host = acl.PortableHost(b.Host)
 		c.SetHeader("Location", c.aclURL(b))
 	}
 	return nil, err
@@ -175,7 +182,7 @@ func (c call) createACLBatch() (any, error) {
 	return nil, c.createACLs(batch.Data)
 }
 
-// createACLs sends nothing if one of the bindings is incomplete.
+// createACLs sends nothing if one of the bindings is incomplete or can never match.
 func (c call) createACLs(bindings []binding) error {
 	var acls []client.ACL
 	for _, b := range bindings {
@@ -187,12 +194,17 @@ func (c call) createACLs(bindings []binding) error {
 			b.ResourceName == "" || b.Principal == "" || b.Host == "" {
 			return httpd.Errorf(400, "An ACL needs resource_name, principal and host, and cannot have the values ANY and MATCH.")
 		}
-		acls = append(acls, client.ACL{
+		entry := client.ACL{
 			ResourceType: f.ResourceType, ResourceName: b.ResourceName, PatternType: f.PatternType,
-			Principal: b.Principal, Host: b.Host, Operation: f.Operation, Permission: f.Permission,
-		})
+			Principal: b.Principal, Host: acl.PortableHost(b.Host), Operation: f.Operation, Permission: f.Permission,
+		}
+		if err := adminops.CheckNewACL(entry); err != nil {
+			return httpd.Errorf(400, "%v", err)
+		}
+		acls = append(acls, entry)
 	}
 	ctx, cancel := context.WithTimeout(c.Context(), aclTimeout)
 	defer cancel()
+	c.SetDetail("acls", adminops.SummarizeACLs(acls))
 	return aclError(c.Admin.CreateACLs(ctx, acls...))
 }

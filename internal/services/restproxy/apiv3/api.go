@@ -54,6 +54,9 @@ func (t *table) add(operation, summary string, body, response any, handle func(c
 		}
 	}
 	route.Handle = func(r *httpd.Request) (any, error) {
+		if topic := r.PathValue("topic_name"); topic != "" && r.IsChange() {
+			r.Resource = "TOPIC:" + topic
+		}
 		id, err := t.backend.ClusterID(r.Context())
 		if given := r.PathValue("cluster_id"); err == nil && given != "" && given != id {
 			err = notFound("Cluster", given)
@@ -84,10 +87,12 @@ func Routes(b *backend.Backend) []httpd.Route {
 	addList(t, broker+"/partition-replicas", "", "the replicas of a broker", "KafkaReplica", call.replicasOfBroker)
 
 	t.add("GET /topics", "List topics.", nil, list[topicData]{}, call.listTopics)
-	t.add("POST /topics", "Create a topic. With validate_only the status is 200.", createTopicRequest{}, topicData{}, call.createTopic).Status = 201
+	create := t.add("POST /topics", "Create a topic. With validate_only the status is 200.", createTopicRequest{}, topicData{}, call.createTopic)
+	create.Status = 201
+	create.Change = "CreateTopic"
 	t.add("GET "+topic, "Get a topic.", nil, topicData{}, call.getTopic)
-	t.add("PATCH "+topic, "Add partitions.", growTopicRequest{}, topicData{}, call.growTopic)
-	t.add("DELETE "+topic, "Delete a topic.", nil, nil, call.deleteTopic)
+	t.add("PATCH "+topic, "Add partitions.", growTopicRequest{}, topicData{}, call.growTopic).Change = "CreatePartitions"
+	t.add("DELETE "+topic, "Delete a topic.", nil, nil, call.deleteTopic).Change = "DeleteTopic"
 	addList(t, topic+"/partitions", "{partition_id}", "partitions", "KafkaPartition", call.partitions)
 	addList(t, partition+"/replicas", "{broker_id}", "replicas", "KafkaReplica", call.replicasOfPartition)
 	t.add("GET "+partition+"/offset", "Get the first and the next offset.", nil, offsetsData{}, call.getOffsets)

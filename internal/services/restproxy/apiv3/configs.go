@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"barnabas/client"
 	"barnabas/internal/httpd"
@@ -50,6 +51,15 @@ type configChange struct {
 type alterConfigsRequest struct {
 	Data         []configChange `json:"data" openapi:"required" member:"content"`
 	ValidateOnly bool           `json:"validate_only" also:"validate,dry_run"`
+}
+
+// keys lists the names that a request changes. Their values may be secret.
+func (r alterConfigsRequest) keys() string {
+	names := make([]string, len(r.Data))
+	for i, change := range r.Data {
+		names[i] = change.Name
+	}
+	return strings.Join(names, ",")
 }
 
 // scope is something that has a configuration.
@@ -112,6 +122,8 @@ func addConfigs(t *table, path, of, kind string, find func(call) (scope, error))
 	alter := func(read func(call) (alterConfigsRequest, error)) func(call) (any, error) {
 		return func(c call) (any, error) {
 			request, readErr := read(c)
+			c.DryRun = request.ValidateOnly
+			c.SetDetail("keys", request.keys())
 			s, err := find(c)
 			err = cmp.Or(err, readErr)
 			if err != nil {
@@ -123,15 +135,15 @@ func addConfigs(t *table, path, of, kind string, find func(call) (scope, error))
 	t.add("POST "+path+":alter", "Change several configurations of "+of+".", alterConfigsRequest{}, nil, alter(func(c call) (body alterConfigsRequest, err error) {
 		err = backend.ReadJSON(c.Request, &body)
 		return body, err
-	}))
+	})).Change = "AlterConfigs"
 	t.add("PUT "+path+"/{name}", "Set a configuration of "+of+".", setConfigRequest{}, nil, alter(func(c call) (alterConfigsRequest, error) {
 		var body setConfigRequest
 		err := backend.ReadJSON(c.Request, &body)
 		return alterConfigsRequest{Data: []configChange{{Name: c.PathValue("name"), Value: body.Value}}}, err
-	}))
+	})).Change = "AlterConfigs"
 	t.add("DELETE "+path+"/{name}", "Reset a configuration of "+of+".", nil, nil, alter(func(c call) (alterConfigsRequest, error) {
 		return alterConfigsRequest{Data: []configChange{{Name: c.PathValue("name"), Operation: "DELETE"}}}, nil
-	}))
+	})).Change = "AlterConfigs"
 }
 
 func (c call) describeConfigs(scopes ...scope) (found []configData, err error) {

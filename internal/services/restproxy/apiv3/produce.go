@@ -2,6 +2,7 @@ package apiv3
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -181,6 +182,11 @@ func (c call) produceStream() (any, error) {
 	// The request's own context also ends when a read times out, and reports are still due then.
 	ctx, cancel := context.WithCancel(context.WithoutCancel(c.Context()))
 	defer cancel()
+	defer context.AfterFunc(c.Context(), func() {
+		if backend.Revocation(c.Context()) != nil {
+			stream.InterruptRead()
+		}
+	})()
 	deliveries := make(chan *delivery, maxInFlight)
 	var reporting sync.WaitGroup
 	reporting.Go(func() {
@@ -193,6 +199,7 @@ func (c call) produceStream() (any, error) {
 	records := &splitter{request: c.Request, in: bufio.NewReader(stream)}
 	for more := true; more && c.Stopping().Err() == nil; {
 		text, err := records.next()
+		err = cmp.Or(backend.Revocation(c.Context()), err)
 		if errors.Is(err, io.EOF) {
 			break
 		}

@@ -178,6 +178,8 @@ func (c call) createTopic() (any, error) {
 		return nil, err
 	}
 	t, err := body.newTopic()
+	c.Resource = "TOPIC:" + t.Name
+	c.DryRun = body.ValidateOnly
 	if err != nil {
 		return nil, err
 	}

@@ -36,6 +36,8 @@ type Config struct {
 	Log      *slog.Logger
 	// Login, if set, adds a caller's SASL login to the clients.
 	Login client.Option
+	// Authorization is that header of a caller. A registry gets it unless Registry has a login.
+	Authorization string
 }
 
 // Options returns the options of a client.
@@ -77,6 +79,7 @@ func Open(c Config) (b *Backend, err error) {
 	}
 	if c.Registry != nil {
 		b.registry = registryclient.New(*c.Registry)
+		b.registry.Offer(c.Authorization)
 	}
 	return b, nil
 }

@@ -60,10 +60,22 @@ func SchemaError(err error) error {
 	if _, done := errors.AsType[*httpd.Error](err); done || err == nil || errors.Is(err, registryclient.ErrUnavailable) {
 		return err
 	}
-	if refusal, ok := errors.AsType[*registryclient.Error](err); ok && refusal.Status != 422 {
+	switch refusal, ok := errors.AsType[*registryclient.Error](err); {
+	case ok && refusal.Status == 403:
+		return httpd.Errorf(CodeNotAuthorized, "%v", err)
+	case ok && refusal.Status != 422:
 		return httpd.Errorf(CodeSerialization, "%v", err)
 	}
 	return httpd.Errorf(CodeInvalidSchema, "%v", err)
+}
+
+// Revocation returns the error with status 401 if a request's context has ended because its caller is no
+// longer accepted, and otherwise nil.
+func Revocation(ctx context.Context) error {
+	if cause := context.Cause(ctx); httpd.HasStatus(cause, 401) {
+		return cause
+	}
+	return nil
 }
 
 // Translating wraps the handlers of routes so that they may return the errors of clients.

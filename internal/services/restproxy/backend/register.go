@@ -12,8 +12,8 @@ import (
 	"barnabas/internal/protocol/adminconn"
 )
 
-// Register registers a schema for records of a topic. The registry sees only the proxy's
-// credentials, so a caller must be allowed to write to the topic, and must not name the subject of
+// Register registers a schema for records of a topic. The registry may not know the caller
+// or its rights, so a caller must be allowed to write to the topic, and must not name the subject of
 // another topic.
 func (b *Backend) Register(ctx context.Context, topic, subject string, d registryclient.Definition) (*registryclient.Schema, error) {
 	registry, err := b.Registry()
