@@ -70,12 +70,21 @@ type SCRAMChange struct {
 	user       string
 	credential SCRAMCredential
 	password   *string // nil for a deletion; fmt and slog print only the address
+	salt       string  // empty for a random one
 }
 
 // SetSCRAMPassword creates or replaces a user's credential for one mechanism. Zero iterations
 // means 4096.
 func SetSCRAMPassword(user string, credential SCRAMCredential, password string) SCRAMChange {
 	return SCRAMChange{user: user, credential: credential, password: &password}
+}
+
+// WithSalt returns the change with a salt of the caller's choice instead of a random one. Setting
+// the same password with the same salt again then changes nothing, so Barnabas keeps the user's
+// connections. Anyone can learn a salt, so it must reveal nothing of the password.
+func (c SCRAMChange) WithSalt(salt []byte) SCRAMChange {
+	c.salt = string(salt)
+	return c
 }
 
 // DeleteSCRAMPassword deletes a user's credential for one mechanism.
@@ -136,7 +145,7 @@ func (c SCRAMChange) appendTo(request *kmsg.AlterUserSCRAMCredentialsRequest) er
 	case iterations < scram.MinIterations || iterations > scram.MaxIterations:
 		return &adminconn.Error{Err: kerr.UnacceptableCredential, Message: fmt.Sprintf("The iterations must be from %d to %d.", scram.MinIterations, scram.MaxIterations)}
 	}
-	salt, err := scram.NewSalt(rand.Reader)
+	salt, err := c.chooseSalt()
 	if err != nil {
 		return err
 	}
@@ -148,4 +157,11 @@ func (c SCRAMChange) appendTo(request *kmsg.AlterUserSCRAMCredentialsRequest) er
 		Name: c.user, Mechanism: int8(hash), Iterations: iterations, Salt: salt, SaltedPassword: saltedPassword,
 	})
 	return nil
+}
+
+func (c SCRAMChange) chooseSalt() ([]byte, error) {
+	if c.salt != "" {
+		return []byte(c.salt), nil
+	}
+	return scram.NewSalt(rand.Reader)
 }
