@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/ptr"
 	"barnabas/internal/base/sorting"
+	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -36,7 +37,7 @@ func (a *admin) readACLs(ctx context.Context, s *settings) {
 	}
 	s.access.ACLsUnknown = false
 	s.access.ACLs = nil
-	for _, acl := range acls {
+	for _, acl := range slices.DeleteFunc(acls, adminops.IsUserMark) {
 		s.access.ACLs = append(s.access.ACLs, state.ACL(acl))
 	}
 	sorting.SortFunc(s.access.ACLs, func(a, b state.ACL) int {

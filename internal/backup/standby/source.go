@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/retry"
 	"barnabas/internal/base/workers"
+	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/clientkit/groupadmin"
 	"barnabas/internal/protocol/kafka"
 )
@@ -149,7 +150,7 @@ func (s *sourceState) readACLs(ctx context.Context, source *inspect.Cluster) {
 		return
 	}
 	s.acls = map[state.ACL]bool{}
-	for _, acl := range acls {
+	for _, acl := range slices.DeleteFunc(acls, adminops.IsUserMark) { // as in a point
 		s.acls[state.ACL(acl)] = true
 	}
 }

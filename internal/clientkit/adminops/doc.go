@@ -11,6 +11,7 @@
 //	acl_names.go     the ACL operations of resources and roles
 //	acl_checks.go    new ACLs and user names that can never match
 //	users.go         changes of SCRAM credentials
+//	managed_users.go  the users whose changes the Helm chart would undo
 //	partitions.go    the order and the leaders of partitions
 //	restoring.go     topics that a restore holds, for which a call would wait
 //	gaps.go          the offsets that restores have left unused, which are no lag

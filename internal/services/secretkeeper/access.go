@@ -1,7 +1,10 @@
 package secretkeeper
 
 import (
+	"bytes"
 	"context"
+	"crypto/hmac"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -10,9 +13,11 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/clientkit/cloudclient"
 	"barnabas/internal/clientkit/serviceacl"
 	"barnabas/internal/security/preset"
+	"barnabas/internal/security/scram"
 )
 
 // kafkaTimeout bounds the requests to Kafka of one round.
@@ -60,7 +65,8 @@ func (k *keeper) syncAccess(ctx context.Context, connection client.Properties, p
 			return err
 		}
 	}
-	return k.syncUsers(ctx, admin, users, passwords, removed)
+	k.saltKey = []byte(connection["ssl.keystore.key"])
+	return errors.Join(k.syncMarks(ctx, admin, users, removed), k.syncUsers(ctx, admin, users, passwords, removed))
 }
 
 func (k *keeper) addMissingACLs(ctx context.Context, admin *client.Admin, service string) error {
@@ -81,26 +87,43 @@ func (k *keeper) syncUsers(ctx context.Context, admin *client.Admin, users []str
 	exists := map[string]bool{}
 	for _, user := range described {
 		exists[user.Name] = slices.ContainsFunc(user.Credentials, func(c client.SCRAMCredential) bool { return c.Mechanism == preset.Mechanism })
+		if !slices.Contains(removed, user.Name) {
+			continue
+		}
+		if err := adminops.DeleteUser(ctx, admin, user); err != nil {
+			return err
+		}
+		k.log.Info("deleted a user in Kafka", "user", user.Name)
 	}
+	outdated := slices.DeleteFunc(slices.Clone(users), func(user string) bool { return exists[user] && k.applied[user] == passwords[user] })
+	if len(outdated) == 0 {
+		return nil
+	}
+	return k.setPasswords(ctx, admin, outdated, passwords)
+}
+
+func (k *keeper) setPasswords(ctx context.Context, admin *client.Admin, users []string, passwords logins) error {
 	var changes []client.SCRAMChange
 	for _, user := range users {
-		if !exists[user] || k.applied[user] != passwords[user] {
-			changes = append(changes, client.SetSCRAMPassword(user, client.SCRAMCredential{Mechanism: preset.Mechanism}, passwords[user]))
+		salt, err := k.saltOf(user, passwords[user])
+		if err != nil {
+			return err
 		}
-	}
-	for _, user := range removed {
-		if exists[user] {
-			changes = append(changes, client.DeleteSCRAMPassword(user, preset.Mechanism))
-		}
-	}
-	if len(changes) == 0 {
-		return nil
+		changes = append(changes, client.SetSCRAMPassword(user, client.SCRAMCredential{Mechanism: preset.Mechanism}, passwords[user]).WithSalt(salt))
 	}
 	k.applied = nil // a failed request may have had an effect
 	if err := admin.AlterUserSCRAMCredentials(ctx, changes...); err != nil {
 		return err
 	}
 	k.applied = passwords
-	k.log.Info("changed users in Kafka", "changes", len(changes))
+	k.log.Info("set passwords in Kafka", "users", users)
 	return nil
+}
+
+// saltOf returns the same salt for the same password, so that a restart of the keeper changes no
+// credential and ends no connection. A salt is public, and the key keeps it from revealing the password.
+func (k *keeper) saltOf(user, password string) ([]byte, error) {
+	mac := hmac.New(sha256.New, k.saltKey)
+	mac.Write([]byte("SCRAM salt\x00" + user + "\x00" + password))
+	return scram.NewSalt(bytes.NewReader(mac.Sum(nil)))
 }

@@ -27,4 +27,5 @@
 //	components.go   the Secret of each kind of pod, and the profiles
 //	outside.go      the addresses that clients outside Kubernetes use
 //	access.go       the users and ACLs in Kafka
+//	marks.go        the ACLs that show commands which users are kept
 package secretkeeper

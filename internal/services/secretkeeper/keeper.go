@@ -30,6 +30,8 @@ type keeper struct {
 	connection func(keyStore, trust []byte) client.Properties
 	// applied has the passwords that this process has set in Kafka.
 	applied logins
+	// saltKey is the nodes' private key, from which saltOf derives salts.
+	saltKey []byte
 	// notices is what the current round asks the operator to do.
 	notices []string
 }

@@ -7,6 +7,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/cli/short"
+	"barnabas/internal/clientkit/adminops"
 )
 
 func TestAUserLogsInWithExactlyTheLastPassword(t *testing.T) {
@@ -38,6 +39,21 @@ func TestAUserLogsInWithExactlyTheLastPassword(t *testing.T) {
 	s.await(short.ExitNotFound, "user list ann")
 	loginsGive(short.ExitFailed, "second")
 	s.expect(0, "user list ben")
+}
+
+func TestAUserThatTheChartManagesIsNotChanged(t *testing.T) {
+	s := startSecured(t)
+	s.expect(0, "user create kept --password p")
+	s.expect(0, "user create free --password p")
+	storeACL(t, s, adminops.UserMark("kept", "kafka/kafka-users"))
+	s.await(0, "acl list KubernetesSecret:kafka/kafka-users", "USER User:kept")
+	for _, line := range []string{"delete free kept -y", "update kept --password q -y", "create kept --password q"} {
+		s.expect(short.ExitFailed, "user "+line, "the key kept of the Secret kafka-users in the namespace kafka")
+	}
+	s.as("SCRAM-SHA-512", "kept", "p").await(0, "topic list")
+	s.await(0, "user delete free -y", "free deleted")
+	s.expect(0, "acl delete KubernetesSecret:kafka/kafka-users -y")
+	s.await(0, "user delete kept -y", "kept deleted")
 }
 
 func TestACLsAreCreatedFoundAndDeletedAsNamed(t *testing.T) {
@@ -95,6 +111,15 @@ func TestWhatCanNeverMatchIsRefusedButCanBeDeleted(t *testing.T) {
 // storeDenial denies writing to a topic through the protocol, which checks only what Apache Kafka checks.
 func storeDenial(t *testing.T, s session, a client.ACL) {
 	t.Helper()
+	a.ResourceType = "TOPIC"
+	a.PatternType = "LITERAL"
+	a.Operation = "WRITE"
+	a.Permission = "DENY"
+	storeACL(t, s, a)
+}
+
+func storeACL(t *testing.T, s session, a client.ACL) {
+	t.Helper()
 	properties := client.Properties{"bootstrap.servers": s.address}
 	for _, word := range s.login {
 		if key, value, ok := strings.Cut(word, "="); ok {
@@ -105,10 +130,6 @@ func storeDenial(t *testing.T, s session, a client.ACL) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a.ResourceType = "TOPIC"
-	a.PatternType = "LITERAL"
-	a.Operation = "WRITE"
-	a.Permission = "DENY"
 	if err := errors.Join(admin.CreateACLs(t.Context(), a), admin.Close()); err != nil {
 		t.Fatal(err)
 	}

@@ -60,7 +60,7 @@ func create(c *short.Call) error {
 	if err != nil {
 		return err
 	}
-	admin, users, err := describe(c)
+	admin, users, err := describeUnmanaged(c)
 	if err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func create(c *short.Call) error {
 }
 
 func update(c *short.Call) error {
-	admin, users, err := describe(c)
+	admin, users, err := describeUnmanaged(c)
 	if err := cmp.Or(err, missing(c.Args, users)); err != nil {
 		return err
 	}

@@ -64,6 +64,15 @@ func describe(c *short.Call) (*tool.Admin, []client.SCRAMUser, error) {
 	return admin, users, err
 }
 
+// describeUnmanaged is describe for a change. It fails if the Helm chart would undo that.
+func describeUnmanaged(c *short.Call) (*tool.Admin, []client.SCRAMUser, error) {
+	admin, users, err := describe(c)
+	if err != nil {
+		return nil, nil, err
+	}
+	return admin, users, adminops.CheckUnmanaged(c.Context, admin.Admin, tool.Distinct(c.Args)...)
+}
+
 // missing returns an error for each name that is none of the users.
 func missing(names []string, users []client.SCRAMUser) (err error) {
 	for _, name := range names {
@@ -109,7 +118,7 @@ func list(c *short.Call) error {
 }
 
 func remove(c *short.Call) error {
-	admin, users, err := describe(c)
+	admin, users, err := describeUnmanaged(c)
 	if err == nil && !c.Has("if-exists") {
 		err = missing(c.Args, users)
 	}

@@ -9,6 +9,7 @@ import (
 	"barnabas/client"
 	"barnabas/internal/base/java"
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/security/scram"
 )
@@ -51,6 +52,9 @@ func alterCredentials(a *tool.Admin, user string, ops []configOp) error {
 			return err
 		}
 		changes = append(changes, client.SetSCRAMPassword(user, client.SCRAMCredential{Mechanism: op.key, Iterations: iterations}, password))
+	}
+	if err := adminops.CheckUnmanaged(a.IO.Context, a.Admin, user); err != nil {
+		return tool.ClientError(err)
 	}
 	err := tool.ClientError(a.AlterUserSCRAMCredentials(a.IO.Context, changes...))
 	if tool.CodeOf(err) == kafka.ErrDuplicateResource {

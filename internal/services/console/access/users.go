@@ -79,6 +79,9 @@ func setPassword(r *backend.Request, p Password) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := adminops.CheckUnmanaged(r.Context(), r.Admin, p.Name); err != nil {
+		return nil, err
+	}
 	existing, err := describeUsers(r, p.Name)
 	switch {
 	case err != nil:
@@ -100,6 +103,9 @@ func deleteUser(r *backend.Request) (any, error) {
 	}
 	if len(users) == 0 {
 		return nil, httpd.Errorf(404, "There is no SCRAM user %q.", r.Query("name"))
+	}
+	if err := adminops.CheckUnmanaged(r.Context(), r.Admin, users[0].Name); err != nil {
+		return nil, err
 	}
 	return nil, adminops.DeleteUser(r.Context(), r.Admin, users[0])
 }
