@@ -172,7 +172,7 @@ func TestJobsOfAnAbsentWorker(t *testing.T) {
 
 func TestDuplicateStaysWithOneWorker(t *testing.T) {
 	job := Job{Connector: "x", Task: 0}
-	out := Incremental(Round{Members: []Member{{"1", "a", []Job{job, job}}, {"2", "b", []Job{job}}}, Configured: []Job{job}}, Memory{})
+	out := Incremental(Round{Members: []Member{{ID: "1", URL: "a", Jobs: []Job{job, job}}, {ID: "2", URL: "b", Jobs: []Job{job}}}, Configured: []Job{job}}, Memory{})
 	if want := []Change{{}, {Revoked: []Job{job}}}; !reflect.DeepEqual(out.Changes, want) {
 		t.Errorf("the changes are %v", out.Changes)
 	}
@@ -193,7 +193,7 @@ func TestNewWorkerGetsTasksOfEveryConnector(t *testing.T) {
 }
 
 func TestTasksOfANewConnectorAreSpread(t *testing.T) {
-	out := Incremental(Round{Members: []Member{{"1", "a", nil}, {"2", "b", []Job{{"x", 0}}}}, Configured: []Job{{"x", 0}, {"y", 0}, {"y", 1}}}, Memory{})
+	out := Incremental(Round{Members: []Member{{ID: "1", URL: "a"}, {ID: "2", URL: "b", Jobs: []Job{{"x", 0}}}}, Configured: []Job{{"x", 0}, {"y", 0}, {"y", 1}}}, Memory{})
 	if got := fmt.Sprint(out.Changes); got != "[{[y-0] []} {[y-1] []}]" {
 		t.Errorf("the changes are %s", got)
 	}

@@ -10,10 +10,15 @@
 //  3. Unless jobs wait for an absent worker, the numbers of connectors on any two workers differ by
 //     at most one after two rounds, and so do the numbers of tasks. No more jobs move than that takes.
 //
+// KeepOwnedApart keeps the first two, and adds:
+//
+//  4. A job of an owned connector is given only to a member that confines it, and is revoked from any other.
+//
 // Files:
 //
 //	job.go          jobs
 //	wire.go         member metadata and assignments in Apache Kafka's formats
 //	incremental.go  incremental cooperative assignment (KIP-415)
 //	eager.go        round-robin assignment of everything
+//	owned.go        groups in which only some members run owned connectors
 package assign

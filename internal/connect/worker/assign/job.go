@@ -42,6 +42,8 @@ type Member struct {
 	URL string
 	// Jobs are those that the worker still runs.
 	Jobs []Job
+	// RunsOwned is true if the worker confines connectors that have an owner.
+	RunsOwned bool
 }
 
 // Change is what a round means for one member.

@@ -25,7 +25,12 @@ type Metadata struct {
 	ConfigOffset int64
 	// Current lists the member's jobs. It is nil under V0 and before the first assignment.
 	Current *Assignment
+	// RunsOwned is Member.RunsOwned. It follows Apache Kafka's fields, where release 0.5 ignores it.
+	RunsOwned bool
 }
+
+// runsOwnedMark is the byte that stands for Metadata.RunsOwned. docs/formats/connect-owners.md specifies it.
+const runsOwnedMark = 1
 
 // Assignment is what a member receives with SyncGroup.
 type Assignment struct {
@@ -43,13 +48,17 @@ var errMalformed = errors.New("malformed message of the Connect protocol")
 // Encode returns the metadata in the format of a version.
 func (m Metadata) Encode(version Version) []byte {
 	b := kbin.AppendInt64(kbin.AppendString(kbin.AppendInt16(nil, int16(version)), m.URL), m.ConfigOffset)
-	if version == V0 {
-		return b
+	switch {
+	case version == V0:
+	case m.Current == nil:
+		b = kbin.AppendNullableBytes(b, nil)
+	default:
+		b = kbin.AppendBytes(b, m.Current.Encode(version))
 	}
-	if m.Current == nil {
-		return kbin.AppendNullableBytes(b, nil)
+	if m.RunsOwned {
+		b = append(b, runsOwnedMark)
 	}
-	return kbin.AppendBytes(b, m.Current.Encode(version))
+	return b
 }
 
 // DecodeMetadata reads metadata. Fields that later versions append are ignored.
@@ -69,6 +78,7 @@ func DecodeMetadata(data []byte) (Metadata, error) {
 	if version < V0 || !r.Ok() {
 		return Metadata{}, errMalformed
 	}
+	m.RunsOwned = len(r.Src) > 0 && r.Src[0] == runsOwnedMark
 	return m, nil
 }
 
