@@ -16,6 +16,7 @@ import (
 	"barnabas/connect"
 	"barnabas/internal/base/properties"
 	"barnabas/internal/base/testwait"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/connectors/file"
 	"barnabas/internal/connect/convert"
 	"barnabas/internal/httpd"
@@ -23,6 +24,7 @@ import (
 
 // login is a source that reports the value of its key "pin" to the test.
 type login struct {
+	confine.Harmless
 	pin  string
 	seen *sync.Map
 	kind string // of the key

@@ -86,7 +86,7 @@ func (p *process) open(plugins []connect.Plugin, properties map[string]string) e
 	log := p.worker.loggers.Part("rest")
 	api := rest.New(rest.Config{Plugins: w.plugins, Validate: w.runner.Validate, Client: l.client, Loggers: w.loggers, Gate: w.gate})
 	service := httpd.Service{Name: "kafka_connect", Title: "Barnabas Connect worker", Version: p.env.Version, ContentType: rest.ContentType,
-		Routes: api.Routes(), Ready: api.Ready, Authenticate: api.Authenticate}
+		Routes: api.Routes(), Ready: api.Ready, Authenticate: api.Authenticate, Rewrite: api.Rewrite}
 	w.addMetrics(&service, nil)
 	if l.admin == nil && !l.noAdmin {
 		service.Routes = append(service.Routes, api.AdminRoutes()...)

@@ -3,6 +3,7 @@ package worker
 import (
 	"context"
 	"errors"
+	"math"
 	"net/http"
 	"os"
 	"sync/atomic"
@@ -84,7 +85,20 @@ func (w *Worker) openGate(s *httpd.Settings) *access.Watcher {
 		s.Fail(err)
 		return nil
 	}
+	w.config.Owners = &herder.Owners{
+		HasSCRAMUser:  w.hasSCRAMUser,
+		MaxConnectors: int(s.Int(herder.MaxConnectorsKey, 100, 0, math.MaxInt32)),
+		MaxTasks:      int(s.Int(herder.MaxTasksKey, 200, 0, math.MaxInt32)),
+	}
 	return w.gate.Watcher
+}
+
+// hasSCRAMUser reads the users again before it says no, because one may just have been created.
+func (w *Worker) hasSCRAMUser(ctx context.Context, user string) (bool, error) {
+	if w.gate.Rules().HasSCRAMUser(user) || w.gate.Refresh(ctx).HasSCRAMUser(user) {
+		return true, nil
+	}
+	return false, w.gate.Ready()
 }
 
 func withVersion(all []connect.Plugin, version string) (versioned []connect.Plugin) {

@@ -24,6 +24,12 @@ type Herder interface {
 	// Local returns what runs on this worker. It does not wait for Kafka or for a rebalance.
 	Local() Local
 
+	// As returns the worker as a user who is no administrator sees it: only that user's connectors exist, and
+	// those that it creates are its own. The name must not be empty. The Herder of New is that of the administrators.
+	As(user string) Herder
+	// WithOwner returns a copy of a configuration with the keys of the owner that Put would give it.
+	WithOwner(ctx context.Context, config map[string]string) (map[string]string, error)
+
 	// Connectors returns the names of the connectors, sorted.
 	Connectors(ctx context.Context) ([]string, error)
 	Connector(ctx context.Context, name string) (ConnectorInfo, error)

@@ -10,6 +10,7 @@ import (
 	"barnabas/internal/base/retry"
 	"barnabas/internal/clientkit/groupmember"
 	"barnabas/internal/connect/worker/assign"
+	"barnabas/internal/connect/worker/store"
 )
 
 // followUpDelay is the time after a revocation at which all members join again, instead of
@@ -23,8 +24,19 @@ type assignor struct {
 	// All other fields are guarded by mu.
 	memory    assign.Memory
 	followUps retry.Backoff
-	owners    map[assign.Job]string
-	waiting   []assign.Job
+	last      roundResult
+}
+
+// roundResult is what the leader keeps of a round.
+type roundResult struct {
+	// owners has the URLs of the workers that run the jobs.
+	owners map[assign.Job]string
+	// waiting lists the jobs that wait for an absent worker.
+	waiting []assign.Job
+	// revokes is true if some member still has to stop jobs.
+	revokes bool
+	// withoutOwners is the URL of a member that does not run owned connectors, or empty.
+	withoutOwners string
 }
 
 // assign returns the encoded assignments by member id.
@@ -38,7 +50,7 @@ func (a *assignor) assign(ctx context.Context, w *worker, group groupmember.Grou
 			w.Log.Warn("a member of the group gets no assignment", "member", peer.MemberID, "err", err)
 			continue
 		}
-		member := assign.Member{ID: peer.MemberID, URL: metadata.URL}
+		member := assign.Member{ID: peer.MemberID, URL: metadata.URL, RunsOwned: metadata.RunsOwned}
 		if metadata.Current != nil {
 			member.Jobs = metadata.Current.Jobs
 		}
@@ -57,8 +69,9 @@ func (a *assignor) assign(ctx context.Context, w *worker, group groupmember.Grou
 	if !common.ConfigMismatch {
 		snapshot := w.configs.Snapshot()
 		common.ConfigOffset = max(common.ConfigOffset, snapshot.Offset)
-		changes, common.Delay = a.compute(version, assign.Round{Members: members, Configured: snapshot.Jobs(), Now: time.Now(), MaxDelay: w.Group.MaxRebalanceDelay})
+		changes, common.Delay = a.compute(version, snapshot, assign.Round{Members: withOwnedRunner(members, group.LeaderID), Now: time.Now(), MaxDelay: w.Group.MaxRebalanceDelay})
 	}
+	a.noteMembers(members)
 	assignments := map[string][]byte{}
 	for i, member := range members {
 		common.Change = changes[i]
@@ -67,29 +80,53 @@ func (a *assignor) assign(ctx context.Context, w *worker, group groupmember.Grou
 	return assignments
 }
 
-func (a *assignor) compute(version assign.Version, round assign.Round) ([]assign.Change, time.Duration) {
+// withOwnedRunner gives the owned connectors to the leader if no member runs them. They fail there, and their status says why.
+func withOwnedRunner(members []assign.Member, leader string) []assign.Member {
+	if slices.ContainsFunc(members, func(m assign.Member) bool { return m.RunsOwned }) {
+		return members
+	}
+	members = slices.Clone(members)
+	for i := range members {
+		members[i].RunsOwned = members[i].ID == leader
+	}
+	return members
+}
+
+func (a *assignor) noteMembers(members []assign.Member) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	var outcome assign.Outcome
-	if version == assign.V0 {
-		outcome.Changes = assign.Eager(round.Members, round.Configured)
-	} else {
-		outcome = assign.Incremental(round, a.memory)
+	a.last.withoutOwners = ""
+	for _, member := range members {
+		if !member.RunsOwned {
+			a.last.withoutOwners = member.URL
+		}
 	}
+}
+
+// compute assigns the jobs of a snapshot in a round.
+func (a *assignor) compute(version assign.Version, snapshot *store.Snapshot, round assign.Round) ([]assign.Change, time.Duration) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	round.Configured = snapshot.Jobs()
+	isOwned := func(id assign.Job) bool { return snapshot.Has(id) && snapshot.Connectors[id.Connector].Owner() != "" }
+	outcome := assign.KeepOwnedApart(round, isOwned, func(part assign.Round) assign.Outcome {
+		if version == assign.V0 {
+			return assign.Outcome{Changes: assign.Eager(part.Members, part.Configured)}
+		}
+		return assign.Incremental(part, a.memory)
+	})
 	a.memory = outcome.Memory
-	a.waiting = outcome.Waiting
-	a.owners = map[assign.Job]string{}
-	revokes := false
+	a.last = roundResult{owners: map[assign.Job]string{}, waiting: outcome.Waiting}
 	for i, member := range round.Members {
 		change := outcome.Changes[i]
 		for _, id := range slices.Concat(member.Jobs, change.Jobs) {
 			if _, revoked := slices.BinarySearchFunc(change.Revoked, id, assign.Compare); !revoked {
-				a.owners[id] = member.URL
+				a.last.owners[id] = member.URL
 			}
 		}
-		revokes = revokes || len(change.Revoked) > 0
+		a.last.revokes = a.last.revokes || len(change.Revoked) > 0
 	}
-	if !revokes {
+	if !a.last.revokes {
 		a.followUps = retry.Backoff{}
 		return outcome.Changes, outcome.Delay
 	}
@@ -97,11 +134,11 @@ func (a *assignor) compute(version assign.Version, round assign.Round) ([]assign
 	return outcome.Changes, min(followUp, cmp.Or(outcome.Delay, followUp))
 }
 
-// result returns the owners after the last round, and the jobs that wait for an absent worker.
-func (a *assignor) result() (owners map[assign.Job]string, waiting []assign.Job) {
+// result returns that of the last round.
+func (a *assignor) result() roundResult {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.owners, a.waiting
+	return a.last
 }
 
 // forget discards what the worker knew as the leader.
@@ -110,6 +147,5 @@ func (a *assignor) forget() {
 	defer a.mu.Unlock()
 	a.memory = assign.Memory{}
 	a.followUps = retry.Backoff{}
-	a.owners = nil
-	a.waiting = nil
+	a.last = roundResult{}
 }

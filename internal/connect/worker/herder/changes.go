@@ -1,19 +1,13 @@
 package herder
 
 import (
-	"cmp"
 	"context"
-	"maps"
-	"time"
 
 	"barnabas/client"
 	"barnabas/internal/clientkit/cloudclient"
 	"barnabas/internal/connect/worker/assign"
 	"barnabas/internal/connect/worker/store"
 )
-
-// standalonePlanTimeout bounds how long a standalone worker delays a response for a connector's plan.
-const standalonePlanTimeout = 5 * time.Second
 
 func targetOf(state State) (store.Target, error) {
 	switch state {
@@ -27,104 +21,6 @@ func targetOf(state State) (store.Target, error) {
 	return "", badRequest("The state of a connector must be RUNNING, PAUSED or STOPPED")
 }
 
-func (w *worker) Create(ctx context.Context, name string, config map[string]string, initial State) (ConnectorInfo, error) {
-	target, err := targetOf(cmp.Or(initial, Running))
-	if err != nil {
-		return ConnectorInfo{}, err
-	}
-	if err := w.checkSuccessor(ctx, name, config, target); err != nil {
-		return ConnectorInfo{}, err
-	}
-	info, _, err := w.configure(ctx, name, target, func(old *store.Connector) (map[string]string, error) {
-		err := w.Runner.Validate(config)
-		if err == nil && old != nil {
-			err = conflict("Connector %s already exists", name)
-		}
-		return config, err
-	})
-	return info, err
-}
-
-func (w *worker) Put(ctx context.Context, name string, config map[string]string) (ConnectorInfo, bool, error) {
-	if err := w.checkSuccessor(ctx, name, config, store.Started); err != nil {
-		return ConnectorInfo{}, false, err
-	}
-	return w.configure(ctx, name, store.Started, func(*store.Connector) (map[string]string, error) { return config, w.Runner.Validate(config) })
-}
-
-func (w *worker) Patch(ctx context.Context, name string, patch map[string]*string) (ConnectorInfo, error) {
-	info, _, err := w.configure(ctx, name, store.Started, func(old *store.Connector) (map[string]string, error) {
-		if old == nil {
-			return nil, unknownConnector(name)
-		}
-		config := maps.Clone(old.Config)
-		for key, value := range patch {
-			delete(config, key)
-			if value != nil {
-				config[key] = *value
-			}
-		}
-		if config["name"] != old.Config["name"] {
-			return nil, badRequest("The name of connector %s cannot be changed", name)
-		}
-		return config, w.Runner.Validate(config)
-	})
-	return info, err
-}
-
-// configure stores the configuration that next returns for the existing connector, or for nil.
-// The initial target state applies only to a new connector.
-func (w *worker) configure(ctx context.Context, name string, initial store.Target, next func(old *store.Connector) (map[string]string, error)) (info ConnectorInfo, created bool, err error) {
-	if len(name) > assign.MaxNameBytes {
-		return info, false, badRequest("The name of a connector must not be longer than %d bytes", assign.MaxNameBytes)
-	}
-	err = w.write(ctx, func(s *store.Snapshot) ([]store.Record, error) {
-		old := s.Connectors[name]
-		config, err := next(old)
-		if err != nil {
-			return nil, err
-		}
-		created = old == nil
-		if created {
-			// The target state comes first, so that a paused connector never runs.
-			info = w.info(name, config, 0)
-			return []store.Record{store.TargetRecord(name, initial), store.ConnectorRecord(name, config)}, nil
-		}
-		info = w.info(name, config, len(old.Tasks))
-		if maps.Equal(config, old.Config) {
-			// As in Apache Kafka, the connector restarts and its tasks keep running.
-			return []store.Record{store.Restart{Connector: name}.Record()}, nil
-		}
-		return []store.Record{store.ConnectorRecord(name, config)}, nil
-	})
-	if err == nil && w.Group == nil {
-		info = w.info(name, info.Config, w.awaitPlan(ctx, name))
-	}
-	return info, created, err
-}
-
-// awaitPlan returns the number of tasks of a standalone worker's connector, which the response
-// lists. It stops waiting if the connector reports a failure.
-func (w *worker) awaitPlan(ctx context.Context, name string) int {
-	ctx, cancel := context.WithTimeout(ctx, standalonePlanTimeout)
-	defer cancel()
-	for {
-		_, changed := w.watch()
-		c := w.configs.Snapshot().Connectors[name]
-		if c == nil {
-			return 0
-		}
-		if c.Current || c.Target != store.Started || w.statuses.Get(assign.Connector(name)).Trace != "" || ctx.Err() != nil {
-			return len(c.Tasks)
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-		case <-time.After(20 * time.Millisecond): // A failure does not change the view.
-		}
-	}
-}
-
 // change writes the records that decide returns for an existing connector, under its lock.
 func (w *worker) change(ctx context.Context, name string, missing error, decide func(*store.Connector) []store.Record) error {
 	unlock, err := w.lockConnector(ctx, name)
@@ -132,8 +28,12 @@ func (w *worker) change(ctx context.Context, name string, missing error, decide 
 		return err
 	}
 	defer unlock()
+	return w.changeLocked(ctx, name, missing, decide)
+}
+
+func (w *worker) changeLocked(ctx context.Context, name string, missing error, decide func(*store.Connector) []store.Record) error {
 	return w.write(ctx, func(s *store.Snapshot) ([]store.Record, error) {
-		if s.Connectors[name] == nil {
+		if !w.sees(s.Connectors[name]) {
 			return nil, missing
 		}
 		return decide(s.Connectors[name]), nil
@@ -141,14 +41,19 @@ func (w *worker) change(ctx context.Context, name string, missing error, decide 
 }
 
 func (w *worker) Delete(ctx context.Context, name string) error {
+	unlock, err := w.lockConnector(ctx, name)
+	if err != nil {
+		return err
+	}
+	defer unlock()
 	var deleted *store.Connector
-	err := w.change(ctx, name, unknownConnector(name), func(c *store.Connector) []store.Record {
+	err = w.changeLocked(ctx, name, unknownConnector(name), func(c *store.Connector) []store.Record {
 		deleted = c
 		return store.DeleteRecords(name)
 	})
 	if err == nil {
 		w.noteDeleted(ctx, deleted)
-		w.statuses.ResetTopics(name)
+		w.statuses.ResetTopics(name, deleted.Owner())
 	}
 	return err
 }
@@ -213,15 +118,19 @@ func (w *worker) restartJob(ctx context.Context, id assign.Job, missing error) e
 		return err
 	}
 	var old *job
+	var isOthers bool // The connector was replaced since it was found.
 	if err := w.onLoop(func(l *loop) {
 		old = l.running[id]
-		if old != nil {
+		isOthers = old != nil && !w.sees(old.initial)
+		if old != nil && !isOthers {
 			l.restart(old)
 		}
 	}); err != nil {
 		return err
 	}
 	switch owner := v.owners[id]; {
+	case isOthers:
+		return missing
 	case old != nil:
 		select {
 		case <-old.done:

@@ -2,6 +2,7 @@ package herder
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -31,7 +32,17 @@ type Config struct {
 	NoTopicTracking, NoTopicReset bool
 	// Group is nil for a standalone worker, which keeps configurations and statuses in memory.
 	Group *Group
-	Log   *slog.Logger
+	// Owners is nil without authentication.method=KAFKA. The worker then stores no connector with an owner.
+	Owners *Owners
+	Log    *slog.Logger
+}
+
+// Owners holds what a worker needs for connectors with owners.
+type Owners struct {
+	// HasSCRAMUser reports whether a user has a SCRAM credential now.
+	HasSCRAMUser func(ctx context.Context, user string) (bool, error)
+	// MaxConnectors bounds the connectors of one owner, and MaxTasks the sum of their tasks.max.
+	MaxConnectors, MaxTasks int
 }
 
 // Group holds the settings of a distributed worker. A zero value selects Apache Kafka's default,

@@ -20,6 +20,9 @@
 //     follows its commit record (KIP-618).
 //  7. Without exactly.once.source.support, a group has transactions only by a decision in the config topic,
 //     which a worker writes only into an empty one.
+//  8. For a user who is no administrator, only its own connectors exist. That is decided by the same
+//     snapshot from which a response or a write is made.
+//  9. What outlives a connector under its name reaches another owner only if an administrator hands it over.
 //
 // Files:
 //
@@ -40,6 +43,9 @@
 //	peer.go       signed requests between workers
 //	queries.go    requests that read
 //	local.go      what runs on this worker, for metrics
-//	changes.go    requests that change connectors
+//	configure.go  requests that create connectors or change their configurations
+//	changes.go    other requests that change connectors
+//	ownership.go  who sees a connector, and the keys that name its owner
+//	limits.go     how much one owner can create
 //	successor.go  a new connector with the name of a deleted one
 package herder

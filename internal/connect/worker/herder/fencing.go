@@ -84,13 +84,23 @@ func (w *worker) fenceLocked(ctx context.Context, c *store.Connector) error {
 }
 
 // readAsLeader returns a connector as of the end of the config topic.
-func (w *worker) readAsLeader(ctx context.Context, name string) (c *store.Connector, err error) {
+func (w *worker) readAsLeader(ctx context.Context, name string) (*store.Connector, error) {
+	s, _, err := w.readAllAsLeader(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if !w.sees(s.Connectors[name]) {
+		return nil, unknownConnector(name)
+	}
+	return s.Connectors[name], nil
+}
+
+// readAllAsLeader returns the whole config topic, and the leader's term in which it was read.
+func (w *worker) readAllAsLeader(ctx context.Context) (read *store.Snapshot, term int, err error) {
 	err = w.write(ctx, func(s *store.Snapshot) ([]store.Record, error) {
-		c = s.Connectors[name]
-		if c == nil {
-			return nil, unknownConnector(name)
-		}
+		read = s
+		term = w.claimedTerm
 		return nil, nil
 	})
-	return c, err
+	return read, term, err
 }

@@ -39,6 +39,9 @@ type world struct {
 	planErr map[string]error
 	tables  string // part of every task configuration
 	events  []string
+
+	lastOwners map[string]string
+	historyErr error
 }
 
 func (w *world) locked(f func()) {
@@ -110,6 +113,32 @@ func (fakeRunner) NoteDeleted(context.Context, map[string]string) error    { ret
 func (fakeRunner) CheckSuccessor(context.Context, map[string]string) error { return nil }
 func (fakeRunner) ForgetDeleted(context.Context, string) error             { return nil }
 
+func (r fakeRunner) LastOwner(_ context.Context, name string) (owner string, err error) {
+	r.locked(func() {
+		owner = r.lastOwners[name]
+		err = r.historyErr
+	})
+	return owner, err
+}
+
+func (r fakeRunner) SetLastOwner(_ context.Context, name, owner string) (err error) {
+	r.locked(func() {
+		err = r.historyErr
+		if err == nil {
+			r.lastOwners[name] = owner
+		}
+	})
+	return err
+}
+
+// IsNameUsed is true once a task has ended, which is when it commits its offsets.
+func (r fakeRunner) IsNameUsed(_ context.Context, config map[string]string) (bool, error) {
+	task, starts := r.task(config["name"], 0)
+	return task == nil && starts > 0, nil
+}
+
+func (fakeRunner) ForgetHistory(context.Context, string) error { return nil }
+
 func (r fakeRunner) AlterOffsets(ctx context.Context, config map[string]string, _ []Offset) (string, error) {
 	return r.ResetOffsets(ctx, config)
 }
@@ -175,6 +204,7 @@ type cluster struct {
 	seeds  string // bootstrap.servers
 	nodes  []*node
 	group  *Group
+	owners *Owners // of the workers that start next
 }
 
 type node struct {
@@ -193,7 +223,8 @@ func newStandalone(t *testing.T) *cluster {
 
 func withoutBrokers(t *testing.T) *cluster {
 	t.Parallel()
-	return &cluster{ctx: testwait.Context(t), world: &world{t: t, tasks: map[TaskID]*fakeTask{}, starts: map[TaskID]int{}, plans: map[string]int{}, planErr: map[string]error{}}}
+	return &cluster{ctx: testwait.Context(t), world: &world{t: t, tasks: map[TaskID]*fakeTask{}, starts: map[TaskID]int{}, plans: map[string]int{}, planErr: map[string]error{},
+		lastOwners: map[string]string{}}}
 }
 
 func newCluster(t *testing.T, options ...kafkatest.Option) *cluster {
@@ -234,7 +265,7 @@ func (c *cluster) connection() client.Properties {
 func (c *cluster) launch() *node {
 	mux := http.NewServeMux()
 	n := &node{server: httptest.NewServer(mux), result: make(chan error, 1), levels: make(chan string, 8)}
-	h, err := New(Config{Runner: fakeRunner{c.world}, URL: n.server.URL, Connection: c.connection(), Group: c.group,
+	h, err := New(Config{Runner: fakeRunner{c.world}, URL: n.server.URL, Connection: c.connection(), Group: c.group, Owners: c.owners,
 		SetLogLevel: func(logger, level string) { n.levels <- logger + "=" + level }, Log: slog.New(slog.NewTextHandler(c.t.Output(), nil))})
 	c.must(err)
 	for route, serve := range map[string]func(context.Context, string, SignedRequest) error{

@@ -166,7 +166,7 @@ func (l *loop) join(snapshot *store.Snapshot) {
 	// last join, without which the coordinator would not start a rebalance for a follower.
 	current := l.assignment
 	current.Change = assign.Change{Jobs: sorting.KeysFunc(l.owned, assign.Compare)}
-	metadata := assign.Metadata{URL: l.URL, ConfigOffset: snapshot.Offset, Current: &current}
+	metadata := assign.Metadata{URL: l.URL, ConfigOffset: snapshot.Offset, Current: &current, RunsOwned: l.Owners != nil}
 	var offered []groupmember.Protocol
 	for version := versionOfProtocol(l.Group.Protocol); version >= assign.V0; version-- {
 		offered = append(offered, groupmember.Protocol{Name: protocolPrefix + protocols()[version], Metadata: metadata.Encode(version)})
@@ -205,13 +205,13 @@ func (l *loop) applyAssignment(a assign.Assignment, generation int32, version as
 		l.Log.Info("joined the group", "generation", generation, "leader", a.LeaderURL, "added", len(a.Jobs), "revoked", len(a.Revoked), "jobs", len(l.owned))
 	}
 	term := 0
-	owners := map[assign.Job]string(nil)
+	var round roundResult
 	if a.Leader == memberID {
 		if before.term == 0 {
 			l.terms++
 		}
 		term = l.terms
-		owners = l.finishRound(generation)
+		round = l.finishRound(generation)
 	} else {
 		l.assignor.forget()
 	}
@@ -219,7 +219,11 @@ func (l *loop) applyAssignment(a assign.Assignment, generation int32, version as
 		v.stable = len(a.Revoked) == 0
 		v.problem = problem
 		v.term = term
-		v.owners = owners
+		v.owners = round.owners
+		v.withoutOwners = round.withoutOwners
+		if term > 0 && !round.revokes && !a.ConfigMismatch {
+			v.stoppedOffset = a.ConfigOffset
+		}
 		v.leaderURL = a.LeaderURL
 		v.generation = generation
 		v.signed = version == assign.V2 || (l.Group != nil && l.Group.RequireSignatures)
@@ -235,16 +239,16 @@ func (l *loop) applyAssignment(a assign.Assignment, generation int32, version as
 	}
 }
 
-// finishRound corrects the statuses that no worker is left to correct, and returns the owners.
-func (l *loop) finishRound(generation int32) map[assign.Job]string {
-	owners, waiting := l.assignor.result()
-	for _, id := range waiting {
+// finishRound corrects the statuses that no worker is left to correct, and returns the round's result.
+func (l *loop) finishRound(generation int32) roundResult {
+	round := l.assignor.result()
+	for _, id := range round.waiting {
 		l.statuses.Abandon(id, generation)
 	}
 	if snapshot := l.configs.Snapshot(); !l.mismatch && snapshot.JobsVersion <= l.assignment.ConfigOffset {
 		l.statuses.Prune(snapshot)
 	}
-	return owners
+	return round
 }
 
 // stepDown ends a term in which another producer has fenced this leader's. The rebalance shows

@@ -62,7 +62,7 @@ func (j *job) stop() {
 
 func (j *job) status(state State, trace string) store.Status {
 	v, _ := j.w.watch()
-	return store.Status{State: string(state), Trace: trace, WorkerID: j.w.id, Generation: v.generation, Version: j.plugin()}
+	return store.Status{State: string(state), Trace: trace, WorkerID: j.w.id, Generation: v.generation, Version: j.plugin(), Owner: j.initial.Owner()}
 }
 
 func (j *job) report(state State, trace string) { j.reportTask(state, trace, "") }
@@ -126,7 +126,7 @@ func (j *job) taskSpec(c *store.Connector) TaskSpec {
 		Connector: c.Name, ID: j.id.Task, Count: len(c.Tasks), Config: config, Paused: c.Target != store.Started, Report: j.reportTask,
 		UsesTopic: func(topic string) {
 			if !j.w.NoTopicTracking && j.ctx.Err() == nil {
-				j.w.statuses.UseTopic(j.id, topic, time.Now())
+				j.w.statuses.UseTopic(j.id, c.Owner(), topic, time.Now())
 			}
 		},
 	}
@@ -176,8 +176,8 @@ func (j *job) keepPlanning(ctx context.Context, replaced <-chan struct{}) {
 	var backoff retry.Backoff
 	for {
 		tasks, refresh, err := j.plan(ctx)
-		if err == nil && len(tasks) > store.MaxTasks {
-			j.report(Failed, fmt.Sprintf("the connector has planned %d tasks; the limit is %d", len(tasks), store.MaxTasks))
+		if limit := taskLimit(j.initial); err == nil && len(tasks) > limit {
+			j.report(Failed, fmt.Sprintf("the connector has planned %d tasks; the limit is %d", len(tasks), limit))
 			return
 		}
 		switch {
@@ -253,7 +253,7 @@ func hasTasks(c *store.Connector, tasks []map[string]string) bool {
 func (j *job) publish(ctx context.Context, tasks []map[string]string) {
 	var backoff retry.Backoff
 	for !hasTasks(j.w.configs.Snapshot().Connectors[j.id.Connector], tasks) {
-		err := j.w.publishTasks(ctx, j.id.Connector, j.version, tasks)
+		err := j.w.publishTasks(ctx, j.initial, tasks)
 		if err == nil || ctx.Err() != nil {
 			break
 		}

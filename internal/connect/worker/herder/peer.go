@@ -107,14 +107,38 @@ func (w *worker) send(ctx context.Context, v view, r peerRequest) error {
 	return fmt.Errorf("the leader %s responded with status %d: %s", v.leaderURL, response.StatusCode, refusal.Message)
 }
 
-// publishTasks has the leader write tasks that were planned from a version of a configuration.
-func (w *worker) publishTasks(ctx context.Context, name string, version int64, tasks []map[string]string) error {
-	body, err := json.Marshal(append([]map[string]string{}, tasks...))
+// ownedTasks is the body with the tasks of an owned connector. A leader of release 0.5 refuses it. It would store
+// an array in the form that its own kind runs unconfined.
+type ownedTasks struct {
+	Tasks []map[string]string `json:"barnabas.owned"`
+}
+
+// publishTasks has the leader write tasks that were planned from a version of a connector.
+func (w *worker) publishTasks(ctx context.Context, c *store.Connector, tasks []map[string]string) error {
+	tasks = append([]map[string]string{}, tasks...)
+	value := any(tasks)
+	if c.Owner() != "" {
+		value = ownedTasks{Tasks: tasks}
+	}
+	body, err := json.Marshal(value)
 	if err != nil {
 		return err
 	}
-	return w.onLeader(ctx, func() error { return w.writeTasks(ctx, name, version, tasks) },
-		peerRequest{method: http.MethodPost, connector: name, operation: "tasks", body: body, version: version})
+	return w.onLeader(ctx, func() error { return w.writeTasks(ctx, c.Name, c.Version, tasks) },
+		peerRequest{method: http.MethodPost, connector: c.Name, operation: "tasks", body: body, version: c.Version})
+}
+
+// decodeTasks reads a body of publishTasks. It returns nil for any other.
+func decodeTasks(body []byte) []map[string]string {
+	var tasks []map[string]string
+	if json.Unmarshal(body, &tasks) == nil {
+		return tasks
+	}
+	var owned ownedTasks
+	if json.Unmarshal(body, &owned) == nil {
+		return owned.Tasks
+	}
+	return nil
 }
 
 // admit checks that a request comes from a worker of the group, and that this one is the leader.
@@ -164,8 +188,8 @@ func (w *worker) PutTaskConfigs(ctx context.Context, name string, r SignedReques
 	if err := w.admit(ctx, r); err != nil {
 		return err
 	}
-	var tasks []map[string]string
-	if json.Unmarshal(r.Body, &tasks) != nil || tasks == nil || len(tasks) > store.MaxTasks {
+	tasks := decodeTasks(r.Body)
+	if tasks == nil || len(tasks) > store.MaxTasks {
 		return badRequest("The body must be an array of at most %d task configurations", store.MaxTasks)
 	}
 	version, _ := strconv.ParseInt(r.Header.Get(versionHeader), 10, 64) // Without it, any version is accepted.

@@ -3,6 +3,7 @@ package herder
 import (
 	"context"
 	"net/http"
+	"slices"
 	"time"
 
 	"barnabas/internal/connect/worker/assign"
@@ -29,13 +30,14 @@ func (w *worker) snapshot(ctx context.Context, sufficient func(*store.Snapshot) 
 	return w.configs.Snapshot(), nil
 }
 
-// find returns the connector of a job. If the job does not exist, it returns missing.
+// find returns the connector of a job. If the job does not exist for the caller, it returns missing.
 func (w *worker) find(ctx context.Context, id assign.Job, missing error) (*store.Connector, error) {
-	s, err := w.snapshot(ctx, func(s *store.Snapshot) bool { return s.Has(id) })
+	has := func(s *store.Snapshot) bool { return s.Has(id) && w.sees(s.Connectors[id.Connector]) }
+	s, err := w.snapshot(ctx, has)
 	if err != nil {
 		return nil, err
 	}
-	if !s.Has(id) {
+	if !has(s) {
 		return nil, missing
 	}
 	return s.Connectors[id.Connector], nil
@@ -46,7 +48,7 @@ func (w *worker) Connectors(ctx context.Context) ([]string, error) {
 	if err != nil {
 		return nil, err
 	}
-	return s.Names(), nil
+	return slices.DeleteFunc(s.Names(), func(name string) bool { return !w.sees(s.Connectors[name]) }), nil
 }
 
 func (w *worker) Connector(ctx context.Context, name string) (ConnectorInfo, error) {
@@ -87,16 +89,20 @@ func (w *worker) Status(ctx context.Context, name string) (ConnectorStatus, erro
 }
 
 func (w *worker) statusOf(c *store.Connector) ConnectorStatus {
-	status := ConnectorStatus{Name: c.Name, Connector: w.instanceStatus(assign.Connector(c.Name)), Tasks: make([]TaskStatus, len(c.Tasks))}
+	status := ConnectorStatus{Name: c.Name, Connector: w.instanceStatus(c, assign.Connector(c.Name)), Tasks: make([]TaskStatus, len(c.Tasks))}
 	status.Type, _ = w.Runner.Describe(c.Config)
 	for i := range status.Tasks {
-		status.Tasks[i] = TaskStatus{ID: i, InstanceStatus: w.instanceStatus(assign.Job{Connector: c.Name, Task: i})}
+		status.Tasks[i] = TaskStatus{ID: i, InstanceStatus: w.instanceStatus(c, assign.Job{Connector: c.Name, Task: i})}
 	}
 	return status
 }
 
-func (w *worker) instanceStatus(id assign.Job) InstanceStatus {
+// instanceStatus does not show what a connector of the same name has reported under another owner (invariant 9).
+func (w *worker) instanceStatus(c *store.Connector, id assign.Job) InstanceStatus {
 	s := w.statuses.Get(id)
+	if s.Owner != c.Owner() {
+		return InstanceStatus{State: Unassigned}
+	}
 	return InstanceStatus{State: State(s.State), Trace: s.Trace, WorkerID: s.WorkerID, Version: s.Version, Delivery: s.Delivery}
 }
 
@@ -106,10 +112,11 @@ func (w *worker) TaskStatus(ctx context.Context, task TaskID) (TaskStatus, error
 	if !id.IsTask() {
 		return TaskStatus{}, missing
 	}
-	if _, err := w.find(ctx, id, missing); err != nil {
+	c, err := w.find(ctx, id, missing)
+	if err != nil {
 		return TaskStatus{}, err
 	}
-	return TaskStatus{ID: task.Task, InstanceStatus: w.instanceStatus(id)}, nil
+	return TaskStatus{ID: task.Task, InstanceStatus: w.instanceStatus(c, id)}, nil
 }
 
 func (w *worker) Offsets(ctx context.Context, name string) ([]Offset, error) {
@@ -118,32 +125,63 @@ func (w *worker) Offsets(ctx context.Context, name string) ([]Offset, error) {
 		return nil, err
 	}
 	offsets, err := w.Runner.Offsets(ctx, c.Config)
-	return append([]Offset{}, offsets...), serverError(err)
+	if err == nil && !w.isAdministrator() {
+		err = w.checkUnchanged(ctx, c)
+	}
+	if err != nil {
+		return nil, serverError(err)
+	}
+	return append([]Offset{}, offsets...), nil
 }
 
-// awaitTracking waits until the status topic has been read, if topics are tracked.
-func (w *worker) awaitTracking(ctx context.Context) error {
-	if w.NoTopicTracking {
-		return httpd.Errorf(http.StatusForbidden, "Topic tracking is disabled.")
+// checkUnchanged fails if a connector has been replaced, so that what was just read under its name may be another owner's.
+func (w *worker) checkUnchanged(ctx context.Context, c *store.Connector) error {
+	if err := w.configLog.ReadToEnd(ctx); err != nil {
+		return err
 	}
-	_, err := w.await(ctx, func(view) bool { return true })
-	return err
+	switch now := w.configs.Snapshot().Connectors[c.Name]; {
+	case !w.sees(now):
+		return unknownConnector(c.Name)
+	case now.Version != c.Version:
+		return conflict("Connector %s was changed during the request; try again", c.Name)
+	}
+	return nil
+}
+
+// findTopicOwner returns the owner under which a connector's topics are tracked. As in Apache Kafka, an
+// administrator can ask for those of a connector that does not exist.
+func (w *worker) findTopicOwner(ctx context.Context, name string) (string, error) {
+	if w.NoTopicTracking {
+		return "", httpd.Errorf(http.StatusForbidden, "Topic tracking is disabled.")
+	}
+	s, err := w.snapshot(ctx, func(s *store.Snapshot) bool { return w.sees(s.Connectors[name]) })
+	switch {
+	case err != nil:
+		return "", err
+	case w.sees(s.Connectors[name]):
+		return s.Connectors[name].Owner(), nil
+	case w.isAdministrator():
+		return "", nil
+	}
+	return "", unknownConnector(name)
 }
 
 func (w *worker) ActiveTopics(ctx context.Context, name string) ([]string, error) {
-	if err := w.awaitTracking(ctx); err != nil {
+	owner, err := w.findTopicOwner(ctx, name)
+	if err != nil {
 		return nil, err
 	}
-	return w.statuses.Topics(name), nil
+	return w.statuses.Topics(name, owner), nil
 }
 
 func (w *worker) ResetActiveTopics(ctx context.Context, name string) error {
-	if err := w.awaitTracking(ctx); err != nil {
+	owner, err := w.findTopicOwner(ctx, name)
+	if err != nil {
 		return err
 	}
 	if w.NoTopicReset {
 		return httpd.Errorf(http.StatusForbidden, "Topic tracking reset is disabled.")
 	}
-	w.statuses.ResetTopics(name)
+	w.statuses.ResetTopics(name, owner)
 	return nil
 }

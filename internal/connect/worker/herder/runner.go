@@ -31,6 +31,13 @@ type Runner interface {
 	// CheckSuccessor returns an error with the status 400 if a new connector must not take over that one's offsets.
 	CheckSuccessor(ctx context.Context, config map[string]string) error
 	ForgetDeleted(ctx context.Context, name string) error
+
+	// LastOwner returns who owns the offsets and the history under a name. The administrators are "".
+	LastOwner(ctx context.Context, name string) (string, error)
+	SetLastOwner(ctx context.Context, name, owner string) error
+	// IsNameUsed reports whether the name of a new connector has a source's offsets or a sink's group.
+	IsNameUsed(ctx context.Context, config map[string]string) (bool, error)
+	ForgetHistory(ctx context.Context, name string) error
 }
 
 // Task is a started task.

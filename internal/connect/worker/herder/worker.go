@@ -24,8 +24,15 @@ import (
 // farewellTimeout bounds the last status writes and the LeaveGroup request of a worker that stops.
 const farewellTimeout = 3 * time.Second
 
-// worker implements Herder.
+// worker implements Herder for one caller.
 type worker struct {
+	*state
+	// user is the caller, who sees only its own connectors. It is empty for administrators and for the worker's own work.
+	user string
+}
+
+// state is what all callers share.
+type state struct {
 	Config
 	id       string
 	configs  *store.Configs
@@ -64,6 +71,10 @@ type view struct {
 	signed       bool
 	configOffset int64
 	owners       map[assign.Job]string // the URLs of the workers; known only to the leader
+	// withoutOwners is the URL of a member that does not run owned connectors, or empty. Only the leader knows it.
+	withoutOwners string
+	// stoppedOffset is the config offset up to which the jobs that were removed have ended. Only the leader knows it.
+	stoppedOffset int64
 }
 
 // New checks the configuration and returns a worker that has not contacted Kafka yet.
@@ -84,11 +95,11 @@ func New(config Config) (Herder, error) {
 	connection := client.Properties{}
 	maps.Copy(connection, config.Connection)
 	config.Connection = connection
-	return &worker{
+	return &worker{state: &state{
 		Config: config, id: address.Host, configs: store.NewConfigs(config.Log), statuses: store.NewStatuses(config.Log),
 		ready: make(chan struct{}), calls: make(chan func(*loop)), writing: make(chan struct{}, 1),
 		view: view{problem: ErrStarting}, changed: make(chan struct{}), busy: map[string]chan struct{}{},
-	}, nil
+	}}, nil
 }
 
 func (w *worker) Run(ctx context.Context) (err error) {

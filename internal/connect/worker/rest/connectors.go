@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/secrets"
 	"barnabas/internal/connect/worker/connectorconfig"
 	"barnabas/internal/connect/worker/herder"
@@ -38,7 +39,7 @@ func orEmpty[T any](list []T) []T {
 }
 
 func (a *API) list(r *request) (any, error) {
-	names, err := a.herder.Connectors(r.ctx)
+	names, err := r.herder.Connectors(r.ctx)
 	expand := r.Queries("expand")
 	if err != nil || len(expand) == 0 {
 		return orEmpty(names), err
@@ -57,7 +58,7 @@ func (a *API) list(r *request) (any, error) {
 
 func (a *API) expand(r *request, name string, parts []string) (e expansion, err error) {
 	if slices.Contains(parts, "status") {
-		status, err := a.herder.Status(r.ctx, name)
+		status, err := r.herder.Status(r.ctx, name)
 		if err != nil {
 			return e, err
 		}
@@ -65,7 +66,7 @@ func (a *API) expand(r *request, name string, parts []string) (e expansion, err 
 		e.Status = &status
 	}
 	if slices.Contains(parts, "info") {
-		info, err := a.shown(a.herder.Connector(r.ctx, name))
+		info, err := a.shown(r.herder.Connector(r.ctx, name))
 		if err != nil {
 			return e, err
 		}
@@ -83,6 +84,14 @@ func (a *API) shown(info herder.ConnectorInfo, err error) (herder.ConnectorInfo,
 	return info, err
 }
 
+// stored is shown for a change of the configuration. The audit log gets the owner, since the change may have replaced it.
+func (a *API) stored(r *request, info herder.ConnectorInfo, err error) (herder.ConnectorInfo, error) {
+	if err == nil {
+		r.SetDetail("owner", confine.OwnerOf(info.Config))
+	}
+	return a.shown(info, err)
+}
+
 func (r *request) created(name string) {
 	r.Status = http.StatusCreated
 	r.SetHeader("Location", r.BaseURL()+"/connectors/"+url.PathEscape(name))
@@ -97,15 +106,16 @@ func (a *API) create(r *request) (any, error) {
 	if err != nil {
 		return nil, badRequest(err)
 	}
+	r.Resource = connectorResource(c.Name)
 	// If the connector exists, the client must get the 409 and not a complaint about a masked value.
 	if err := a.restoreSecrets(r, c.Name, c.Config); err != nil {
 		return nil, err
 	}
-	info, err := a.herder.Create(r.ctx, c.Name, c.Config, herder.State(c.InitialState))
+	info, err := r.herder.Create(r.ctx, c.Name, c.Config, herder.State(c.InitialState))
 	if err == nil {
 		r.created(c.Name)
 	}
-	return a.shown(info, err)
+	return a.stored(r, info, err)
 }
 
 func (r *request) config() (map[string]string, error) {
@@ -128,11 +138,11 @@ func (a *API) put(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	info, created, err := a.herder.Put(r.ctx, r.connector(), config)
+	info, created, err := r.herder.Put(r.ctx, r.connector(), config)
 	if created && err == nil {
 		r.created(r.connector())
 	}
-	return a.shown(info, err)
+	return a.stored(r, info, err)
 }
 
 func (a *API) patch(r *request) (any, error) {
@@ -147,7 +157,7 @@ func (a *API) patch(r *request) (any, error) {
 	if name, set := patch["name"]; set && (name == nil || *name != r.connector()) {
 		return nil, httpd.Errorf(400, "The name of a connector cannot be changed.")
 	}
-	stored, err := a.herder.Connector(r.ctx, r.connector())
+	stored, err := r.herder.Connector(r.ctx, r.connector())
 	if err != nil {
 		return nil, err
 	}
@@ -171,7 +181,8 @@ func (a *API) patch(r *request) (any, error) {
 			patch[key] = new(next[key])
 		}
 	}
-	return a.shown(a.herder.Patch(r.ctx, r.connector(), patch))
+	info, err := r.herder.Patch(r.ctx, r.connector(), patch)
+	return a.stored(r, info, err)
 }
 
 // restoreSecrets replaces the masked values in config by those that the connector has stored.
@@ -179,7 +190,7 @@ func (a *API) restoreSecrets(r *request, name string, config map[string]string) 
 	if !secrets.HasHidden(config) {
 		return nil
 	}
-	stored, err := a.herder.Connector(r.ctx, name)
+	stored, err := r.herder.Connector(r.ctx, name)
 	if err != nil && !isNotFound(err) {
 		return err
 	}
@@ -187,15 +198,15 @@ func (a *API) restoreSecrets(r *request, name string, config map[string]string) 
 }
 
 func (a *API) describe(r *request) (any, error) {
-	return a.shown(a.herder.Connector(r.ctx, r.connector()))
+	return a.shown(r.herder.Connector(r.ctx, r.connector()))
 }
 
 func (a *API) config(r *request) (any, error) {
-	info, err := a.shown(a.herder.Connector(r.ctx, r.connector()))
+	info, err := a.shown(r.herder.Connector(r.ctx, r.connector()))
 	return info.Config, err
 }
 
-func (a *API) delete(r *request) (any, error) { return nil, a.herder.Delete(r.ctx, r.connector()) }
+func (a *API) delete(r *request) (any, error) { return nil, r.herder.Delete(r.ctx, r.connector()) }
 
 func (a *API) status(r *request) (any, error) {
 	e, err := a.expand(r, r.connector(), []string{"status"})
@@ -203,26 +214,26 @@ func (a *API) status(r *request) (any, error) {
 }
 
 func (a *API) setState(target herder.State) handler {
-	return func(r *request) (any, error) { return nil, a.herder.SetState(r.ctx, r.connector(), target) }
+	return func(r *request) (any, error) { return nil, r.herder.SetState(r.ctx, r.connector(), target) }
 }
 
 func (a *API) restart(r *request) (any, error) {
 	options := herder.RestartOptions{IncludeTasks: r.Flag("includeTasks"), OnlyFailed: r.Flag("onlyFailed")}
 	if options == (herder.RestartOptions{}) {
 		r.Status = http.StatusNoContent
-		return nil, a.herder.RestartConnector(r.ctx, r.connector())
+		return nil, r.herder.RestartConnector(r.ctx, r.connector())
 	}
-	status, err := a.herder.Restart(r.ctx, r.connector(), options)
+	status, err := r.herder.Restart(r.ctx, r.connector(), options)
 	status.Tasks = orEmpty(status.Tasks)
 	return status, err
 }
 
 func (a *API) tasks(r *request) (any, error) {
-	info, err := a.herder.Connector(r.ctx, r.connector())
+	info, err := r.herder.Connector(r.ctx, r.connector())
 	if err != nil {
 		return nil, err
 	}
-	tasks, err := a.herder.Tasks(r.ctx, r.connector())
+	tasks, err := r.herder.Tasks(r.ctx, r.connector())
 	shown := make([]herder.TaskInfo, len(tasks))
 	ofConnector := a.Plugins.Secret(info.Config)
 	for i, task := range tasks {
@@ -246,7 +257,7 @@ func (a *API) taskStatus(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return a.herder.TaskStatus(r.ctx, id)
+	return r.herder.TaskStatus(r.ctx, id)
 }
 
 func (a *API) restartTask(r *request) (any, error) {
@@ -254,7 +265,7 @@ func (a *API) restartTask(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	return nil, a.herder.RestartTask(r.ctx, id)
+	return nil, r.herder.RestartTask(r.ctx, id)
 }
 
 type activeTopics struct {
@@ -262,10 +273,10 @@ type activeTopics struct {
 }
 
 func (a *API) topics(r *request) (any, error) {
-	topics, err := a.herder.ActiveTopics(r.ctx, r.connector())
+	topics, err := r.herder.ActiveTopics(r.ctx, r.connector())
 	return map[string]activeTopics{r.connector(): {orEmpty(topics)}}, err
 }
 
 func (a *API) resetTopics(r *request) (any, error) {
-	return nil, a.herder.ResetActiveTopics(r.ctx, r.connector())
+	return nil, r.herder.ResetActiveTopics(r.ctx, r.connector())
 }

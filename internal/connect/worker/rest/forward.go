@@ -24,11 +24,16 @@ type request struct {
 	// ctx ends after requestTimeout, or when the client leaves or the server stops.
 	ctx  context.Context
 	body []byte
+	// herder is the worker as the caller sees it.
+	herder herder.Herder
 }
 
 type handler func(*request) (any, error)
 
 func (r *request) connector() string { return r.PathValue("connector") }
+
+// connectorResource names a connector in the audit log.
+func connectorResource(name string) string { return "CONNECTOR:" + name }
 
 // decode decodes the body. All mistakes are a 400.
 func (r *request) decode(v any) error {
@@ -47,9 +52,15 @@ func badRequest(err error) error {
 }
 
 // serve gives a handler its request, and forwards the request if the herder asks for that.
-func (a *API) serve(handle handler) func(*httpd.Request) (any, error) {
+func (a *API) serve(who audience, handle handler) func(*httpd.Request) (any, error) {
 	return func(raw *httpd.Request) (any, error) {
 		raw.Author.Forwarded = raw.Query("forward") != ""
+		if name := raw.PathValue("connector"); name != "" {
+			raw.Resource = connectorResource(name)
+		}
+		if err := who.admit(raw); err != nil {
+			return nil, err
+		}
 		body, err := raw.ReadBody()
 		if err != nil {
 			return nil, err
@@ -61,6 +72,7 @@ func (a *API) serve(handle handler) func(*httpd.Request) (any, error) {
 		var result any
 		select {
 		case <-a.attached:
+			r.herder = a.viewOf(raw)
 			result, err = handle(r)
 		case <-ctx.Done():
 			err = ctx.Err()
@@ -83,7 +95,11 @@ func (a *API) forward(r *request, to *herder.Redirect) (any, error) {
 		return nil, httpd.Errorf(409, "The request cannot be served now, probably because of a rebalance; try again. (%s)", to.Reason)
 	}
 	query.Set("forward", strconv.FormatBool(!query.Has("forward")))
-	target := strings.TrimSuffix(to.URL, "/") + r.URL.EscapedPath() + "?" + query.Encode()
+	prefix := ""
+	if a.concernsOwner(r) {
+		prefix = ownersPrefix
+	}
+	target := strings.TrimSuffix(to.URL, "/") + prefix + r.URL.EscapedPath() + "?" + query.Encode()
 	out, err := http.NewRequestWithContext(r.ctx, r.Method, target, bytes.NewReader(r.body))
 	if err != nil {
 		return nil, err
@@ -107,6 +123,9 @@ func (a *API) forward(r *request, to *herder.Redirect) (any, error) {
 		}
 		return nil, httpd.Errorf(503, "The request could not be forwarded to the worker at %s: %v. If that worker is running, check its rest.advertised.host.name.", to.URL, err)
 	}
+	if prefix != "" && response.Header.Get(ownersHeader) == "" {
+		return nil, herder.RefusalWithoutOwners(to.URL)
+	}
 	if len(body) > 0 && !strings.HasPrefix(response.Header.Get("Content-Type"), ContentType) {
 		return nil, httpd.Errorf(502, "The request was forwarded to %s, which responded with status %d and is not a Connect worker.", to.URL, response.StatusCode)
 	}
@@ -123,6 +142,6 @@ func (a *API) forward(r *request, to *herder.Redirect) (any, error) {
 // internal serves a signed request of another worker.
 func (a *API) internal(call func(herder.Herder, context.Context, string, herder.SignedRequest) error) handler {
 	return func(r *request) (any, error) {
-		return nil, call(a.herder, r.ctx, r.connector(), herder.SignedRequest{Header: r.Header, Body: r.body})
+		return nil, call(r.herder, r.ctx, r.connector(), herder.SignedRequest{Header: r.Header, Body: r.body})
 	}
 }

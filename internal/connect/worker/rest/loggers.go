@@ -138,6 +138,7 @@ func (a *API) logger(r *request) (any, error) {
 }
 
 func (a *API) setLogger(r *request) (any, error) {
+	r.Resource = "LOGGER:" + r.loggerName()
 	var change levelChange
 	if err := r.decode(&change); err != nil {
 		return nil, err
@@ -152,7 +153,7 @@ func (a *API) setLogger(r *request) (any, error) {
 		return nil, httpd.Errorf(404, "The level %q is not one of %s, OFF.", change.Level, strings.Join(loglevel.Names(), ", "))
 	case strings.EqualFold(r.Query("scope"), "cluster"):
 		r.Status = http.StatusNoContent
-		return nil, a.herder.SetClusterLogLevel(r.ctx, r.loggerName(), level)
+		return nil, r.herder.SetClusterLogLevel(r.ctx, r.loggerName(), level)
 	}
 	return a.Loggers.Set(r.loggerName(), level), nil
 }

@@ -17,7 +17,7 @@ type message struct {
 }
 
 func (a *API) offsets(r *request) (any, error) {
-	offsets, err := a.herder.Offsets(r.ctx, r.connector())
+	offsets, err := r.herder.Offsets(r.ctx, r.connector())
 	return offsetList{orEmpty(offsets)}, err
 }
 
@@ -35,7 +35,7 @@ func (a *API) alterOffsets(r *request) (any, error) {
 	for i, o := range body.Offsets {
 		offsets[i] = herder.Offset{Partition: position(o.Partition), Offset: position(o.Offset)}
 	}
-	text, err := a.herder.AlterOffsets(r.ctx, r.connector(), offsets)
+	text, err := r.herder.AlterOffsets(r.ctx, r.connector(), offsets)
 	return message{text}, err
 }
 
@@ -64,6 +64,6 @@ func position(raw map[string]json.RawMessage) map[string]any {
 }
 
 func (a *API) resetOffsets(r *request) (any, error) {
-	text, err := a.herder.ResetOffsets(r.ctx, r.connector())
+	text, err := r.herder.ResetOffsets(r.ctx, r.connector())
 	return message{text}, err
 }

@@ -163,6 +163,10 @@ func (a *API) validate(r *request) (any, error) {
 	if err := a.restoreSecrets(r, config["name"], config); err != nil {
 		return nil, err
 	}
+	config, err = r.herder.WithOwner(r.ctx, config)
+	if err != nil {
+		return nil, err
+	}
 	report, err := a.Validate(config)
 	if err != nil {
 		return nil, badRequest(err)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/worker/assign"
 )
 
@@ -34,6 +35,7 @@ const MaxTasks = 1 << 16
 
 type propertiesValue struct {
 	Properties map[string]string `json:"properties"`
+	Owned      *ownedValue       `json:"barnabas.owned,omitempty"`
 }
 
 type commitValue struct {
@@ -86,6 +88,9 @@ func decodeProperties(data []byte) (map[string]string, error) {
 	if err != nil || value.Properties == nil {
 		return nil, errors.New("the value has no object of strings named properties")
 	}
+	if owned := decodeOwned(data); owned != nil {
+		return owned, nil
+	}
 	properties := make(map[string]string, len(value.Properties))
 	for key, text := range value.Properties {
 		if text != nil {
@@ -116,7 +121,10 @@ func propertiesRecord(key string, properties map[string]string) Record {
 	if properties == nil {
 		properties = map[string]string{}
 	}
-	return jsonRecord(key, propertiesValue{properties})
+	if confine.OwnerOf(properties) != "" {
+		return jsonRecord(key, ownedProperties(properties))
+	}
+	return jsonRecord(key, propertiesValue{Properties: properties})
 }
 
 // ConnectorRecord sets the configuration of a connector.

@@ -24,6 +24,7 @@ type Configs struct {
 	mu sync.Mutex
 	// All other fields are guarded by mu.
 	offset, jobsVersion int64
+	deletionVersion     int64
 	entries             map[string]*entry
 	sessionKey          SessionKey
 	decision            *Decision
@@ -51,7 +52,8 @@ func (c *Configs) Snapshot() *Snapshot {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.snapshot == nil {
-		c.snapshot = &Snapshot{Offset: c.offset, JobsVersion: c.jobsVersion, SessionKey: c.sessionKey, Decision: c.decision, Connectors: map[string]*Connector{}}
+		c.snapshot = &Snapshot{Offset: c.offset, JobsVersion: c.jobsVersion, DeletionVersion: c.deletionVersion,
+			SessionKey: c.sessionKey, Decision: c.decision, Connectors: map[string]*Connector{}}
 		for name, e := range c.entries {
 			if e.Config != nil {
 				connector := e.Connector
@@ -131,6 +133,7 @@ func (c *Configs) applyConnector(name string, r Record) error {
 		e := c.entry(name)
 		if e.Config != nil {
 			c.jobsVersion = c.offset
+			c.deletionVersion = c.offset
 		}
 		*e = entry{Name: name, Target: e.Target, FencedCount: e.FencedCount, FencedVersion: e.FencedVersion}
 		c.forgetIfEmpty(e)

@@ -18,6 +18,7 @@
 //	log.go             Log: a topic, or memory for a standalone worker
 //	config_records.go  the records of the config topic
 //	decision.go        the record that says whether sources are exactly-once
+//	owned.go           the form in which the properties of an owned connector are stored
 //	snapshot.go        the configurations at one offset
 //	configs.go         replay of the config topic
 //	status_records.go  the records of the status topic

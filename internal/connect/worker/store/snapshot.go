@@ -27,8 +27,10 @@ type Snapshot struct {
 	// JobsVersion is that of the last record that requires a rebalance: one that adds or removes
 	// a connector, or replaces its tasks.
 	JobsVersion int64
-	Connectors  map[string]*Connector
-	SessionKey  SessionKey
+	// DeletionVersion is that of the last record that removes a connector.
+	DeletionVersion int64
+	Connectors      map[string]*Connector
+	SessionKey      SessionKey
 	// Decision is nil if the group was created without one.
 	Decision *Decision
 }

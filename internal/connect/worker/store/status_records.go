@@ -36,6 +36,8 @@ type Status struct {
 	Version    string
 	// Delivery is a task's guarantee. Apache Kafka's worker ignores it.
 	Delivery string
+	// Owner is that of the connector which has reported the status.
+	Owner string
 }
 
 type statusValue struct {
@@ -45,6 +47,7 @@ type statusValue struct {
 	Generation int32   `json:"generation"`
 	Version    string  `json:"version"`
 	Delivery   string  `json:"delivery,omitempty"`
+	Owner      string  `json:"owner,omitempty"`
 }
 
 type topicValue struct {
@@ -56,6 +59,7 @@ type topicUse struct {
 	Connector    string `json:"connector"`
 	Task         int    `json:"task"`
 	DiscoveredMs int64  `json:"discoverTimestamp"`
+	Owner        string `json:"owner,omitempty"`
 }
 
 func statusKey(job assign.Job) string {
@@ -80,7 +84,7 @@ func parseStatusKey(key string) (assign.Job, error) {
 }
 
 func (s Status) record(job assign.Job) Record {
-	value := statusValue{State: s.State, WorkerID: s.WorkerID, Generation: s.Generation, Version: s.Version, Delivery: s.Delivery}
+	value := statusValue{State: s.State, WorkerID: s.WorkerID, Generation: s.Generation, Version: s.Version, Delivery: s.Delivery, Owner: s.Owner}
 	if s.Trace != "" {
 		value.Trace = &s.Trace
 	}
@@ -95,7 +99,7 @@ func decodeStatus(data []byte) (Status, error) {
 	if !slices.Contains([]string{Unassigned, "RUNNING", "PAUSED", "FAILED", "RESTARTING", "STOPPED"}, value.State) {
 		return Status{}, errors.New("the state is unknown")
 	}
-	status := Status{State: value.State, WorkerID: value.WorkerID, Generation: value.Generation, Version: value.Version, Delivery: value.Delivery}
+	status := Status{State: value.State, WorkerID: value.WorkerID, Generation: value.Generation, Version: value.Version, Delivery: value.Delivery, Owner: value.Owner}
 	status.Trace = ptr.Value(value.Trace)
 	return status, nil
 }

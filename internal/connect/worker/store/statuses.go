@@ -25,15 +25,15 @@ type Statuses struct {
 	mu sync.Mutex
 	// All other fields are guarded by mu.
 	read   map[assign.Job]Status
-	own    map[assign.Job]Status      // of the jobs that this worker runs
-	topics map[string]map[string]bool // by connector
+	own    map[assign.Job]Status        // of the jobs that this worker runs
+	topics map[string]map[string]string // the owner at the time of use, by connector and topic
 	queue  map[string]Record
 }
 
 // NewStatuses returns the state of an empty topic.
 func NewStatuses(log *slog.Logger) *Statuses {
 	return &Statuses{log: log, wake: make(chan struct{}, 1), read: map[assign.Job]Status{}, own: map[assign.Job]Status{},
-		topics: map[string]map[string]bool{}, queue: map[string]Record{}}
+		topics: map[string]map[string]string{}, queue: map[string]Record{}}
 }
 
 // Apply applies the next record of a partition.
@@ -83,18 +83,18 @@ func (s *Statuses) applyTopicLocked(names string, r Record) error {
 		s.removeTopicLocked(connector, topic)
 		return nil
 	}
-	_, err := decode[topicValue](r.Value)
+	value, err := decode[topicValue](r.Value)
 	if err == nil {
-		s.addTopicLocked(connector, topic)
+		s.addTopicLocked(connector, topic, value.Topic.Owner)
 	}
 	return err
 }
 
-func (s *Statuses) addTopicLocked(connector, topic string) {
+func (s *Statuses) addTopicLocked(connector, topic, owner string) {
 	if s.topics[connector] == nil {
-		s.topics[connector] = map[string]bool{}
+		s.topics[connector] = map[string]string{}
 	}
-	s.topics[connector][topic] = true
+	s.topics[connector][topic] = owner
 }
 
 func (s *Statuses) removeTopicLocked(connector, topic string) {
@@ -154,7 +154,7 @@ func (s *Statuses) Release(job assign.Job, generation int32) {
 		delete(s.queue, statusKey(job))
 		return
 	}
-	s.enqueueLocked(Status{State: Unassigned, WorkerID: own.WorkerID, Generation: generation, Version: own.Version}.record(job))
+	s.enqueueLocked(Status{State: Unassigned, WorkerID: own.WorkerID, Generation: generation, Version: own.Version, Owner: own.Owner}.record(job))
 }
 
 // Abandon marks a job as Unassigned on behalf of a worker that has left the group.
@@ -162,7 +162,7 @@ func (s *Statuses) Abandon(job assign.Job, generation int32) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if last, known := s.read[job]; known && last.State != Unassigned && last.Generation < generation {
-		s.enqueueLocked(Status{State: Unassigned, WorkerID: last.WorkerID, Generation: generation, Version: last.Version}.record(job))
+		s.enqueueLocked(Status{State: Unassigned, WorkerID: last.WorkerID, Generation: generation, Version: last.Version, Owner: last.Owner}.record(job))
 	}
 }
 
@@ -183,49 +183,56 @@ func (s *Statuses) Prune(configured *Snapshot) {
 			s.enqueueLocked(Record{Key: statusKey(job)})
 		}
 	}
-	for connector := range s.topics {
-		if configured.Connectors[connector] == nil {
-			s.resetTopicsLocked(connector)
+	for connector, topics := range s.topics {
+		if configured.Connectors[connector] != nil {
+			continue
+		}
+		for topic := range topics {
+			s.resetTopicLocked(connector, topic)
 		}
 	}
 }
 
-// Topics returns the active topics of a connector, sorted.
-func (s *Statuses) Topics(connector string) []string {
+// Topics returns the topics that a connector has used under an owner, sorted.
+func (s *Statuses) Topics(connector, owner string) []string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	topics := slices.AppendSeq([]string{}, maps.Keys(s.topics[connector]))
+	topics = slices.DeleteFunc(topics, func(topic string) bool { return s.topics[connector][topic] != owner })
 	sorting.Sort(topics)
 	return topics
 }
 
 // UseTopic adds an active topic to the connector of a task.
-func (s *Statuses) UseTopic(task assign.Job, topic string, now time.Time) {
+func (s *Statuses) UseTopic(task assign.Job, owner, topic string, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.topics[task.Connector][topic] {
-		s.addTopicLocked(task.Connector, topic)
+	if last, isActive := s.topics[task.Connector][topic]; !isActive || last != owner {
+		s.addTopicLocked(task.Connector, topic, owner)
 		s.enqueueLocked(jsonRecord(topicKey(task.Connector, topic), topicValue{topicUse{
 			Name:         topic,
 			Connector:    task.Connector,
 			Task:         task.Task,
 			DiscoveredMs: now.UnixMilli(),
+			Owner:        owner,
 		}}))
 	}
 }
 
-// ResetTopics removes the active topics of a connector.
-func (s *Statuses) ResetTopics(connector string) {
+// ResetTopics removes the topics that a connector has used under an owner.
+func (s *Statuses) ResetTopics(connector, owner string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.resetTopicsLocked(connector)
+	for topic, last := range s.topics[connector] {
+		if last == owner {
+			s.resetTopicLocked(connector, topic)
+		}
+	}
 }
 
-func (s *Statuses) resetTopicsLocked(connector string) {
-	for topic := range s.topics[connector] {
-		s.enqueueLocked(Record{Key: topicKey(connector, topic)})
-	}
-	delete(s.topics, connector)
+func (s *Statuses) resetTopicLocked(connector, topic string) {
+	s.enqueueLocked(Record{Key: topicKey(connector, topic)})
+	s.removeTopicLocked(connector, topic)
 }
 
 // Write writes queued records until ctx ends. It retries after a failure.

@@ -59,7 +59,7 @@ func TestRecordsHaveApacheKafkasFormats(t *testing.T) {
 			}.record(assign.Job{Connector: "a"})},
 		DeleteRecords("a"))
 	s := NewStatuses(quiet())
-	s.UseTopic(assign.Job{Connector: "a", Task: 1}, "t", time.UnixMilli(5))
+	s.UseTopic(assign.Job{Connector: "a", Task: 1}, "", "t", time.UnixMilli(5))
 	var got strings.Builder
 	for _, r := range append(records, flush(t, s)...) {
 		fmt.Fprintf(&got, "%s=%s\n", r.Key, r.Value)

@@ -70,6 +70,7 @@
 //	history.go         what the worker stores about a connector besides its offsets
 //	successor.go       a connector that is created with the name and the offsets of a deleted one
 //	successor_defaults.go  defaults that its configuration spells out
+//	successor_owner.go  who owns what a deleted connector has left
 //	dead_letters.go    the dead letter queue
 //	dead_letters_size.go  room for large dead letters
 //	offsets_api.go     listing, altering and resetting offsets
