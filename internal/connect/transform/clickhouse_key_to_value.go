@@ -5,10 +5,12 @@ import (
 	"errors"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/confine"
 )
 
 // keyToValue is the KeyToValue of ClickHouse's connector.
 type keyToValue struct {
+	confine.Harmless
 	builder
 	field string
 	// plans is keyed by the schema of the key, and then by that of the value.

@@ -7,12 +7,14 @@ import (
 	"log/slog"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/convert/truncation"
 )
 
 // extraction applies ExtractField to keys or to values. With it, users take the row out of a change event. The event of a
 // truncation has no row and no key. Later steps would take what remains for a bad record, which errors.tolerance skips.
 type extraction struct {
+	confine.Harmless
 	extractField
 	part        func(*connect.Record) *connect.Value
 	truncations truncation.Mode

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/convert/textvalue"
 )
 
@@ -53,6 +54,7 @@ func (h *headerFrom) rewrite(r *connect.Record, v connect.Value) (_ connect.Valu
 }
 
 type insertHeader struct {
+	confine.Harmless
 	builder
 	header connect.Header
 }
@@ -73,6 +75,7 @@ func (h *insertHeader) Apply(_ context.Context, r *connect.Record) (bool, error)
 }
 
 type dropHeaders struct {
+	confine.Harmless
 	builder
 	names []string
 }

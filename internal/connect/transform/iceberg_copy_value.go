@@ -4,10 +4,12 @@ import (
 	"context"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/confine"
 )
 
 // copyValue is Apache Iceberg's CopyValue, which adds a copy of a field under another name.
 type copyValue struct {
+	confine.Harmless
 	builder
 	source, target string
 	plans          connect.SchemaCache[projection]

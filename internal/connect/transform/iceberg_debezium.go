@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/convert/truncation"
 )
 
@@ -16,6 +17,7 @@ const changeField = "_cdc"
 // icebergDebezium is Apache Iceberg's DebeziumTransform. It replaces a change event with its row and a
 // description of the change.
 type icebergDebezium struct {
+	confine.Harmless
 	builder
 	pattern     string
 	truncations truncation.Mode

@@ -9,11 +9,13 @@ import (
 	"unicode/utf16"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/confine"
 )
 
 // logicalRouter is Debezium's ByLogicalTableRouter, which sends the events of several tables
 // to one topic and adds the source topic to their keys.
 type logicalRouter struct {
+	confine.Harmless
 	builder
 	topics, sources      renamer
 	keyField, adjustment string

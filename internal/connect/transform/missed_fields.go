@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/convert/codec"
 )
 
@@ -27,6 +28,7 @@ func (t *replaceField) hides() (string, []string) { return "exclude", t.exclude 
 
 // hiding applies a hider to keys or to values, and notes the values that it misses.
 type hiding struct {
+	confine.Harmless
 	hider
 	part         func(*connect.Record) *connect.Value
 	nestedFields string

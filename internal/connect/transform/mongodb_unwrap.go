@@ -11,6 +11,7 @@ import (
 	"go.mongodb.org/mongo-driver/v2/bson"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/convert/codec"
 	"barnabas/internal/connect/convert/extjson"
 	"barnabas/internal/connect/convert/textvalue"
@@ -19,6 +20,7 @@ import (
 // newDocumentState is ExtractNewDocumentState, which replaces a change event of MongoDB with its
 // document, as a struct.
 type newDocumentState struct {
+	confine.Harmless
 	unwrapper
 	converter     documentConverter
 	flattens      bool

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/convert/codec"
 	"barnabas/internal/connect/convert/truncation"
 )
@@ -57,6 +58,7 @@ type unwrapper struct {
 
 // newRecordState is ExtractNewRecordState, which replaces a change event with its row.
 type newRecordState struct {
+	confine.Harmless
 	unwrapper
 	routeBy string
 	marker  insertField // adds __deleted

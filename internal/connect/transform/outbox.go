@@ -12,11 +12,13 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/convert/codec"
 )
 
 // eventRouter is Debezium's EventRouter, which turns rows inserted into an outbox table into events.
 type eventRouter struct {
+	confine.Harmless
 	builder
 	topics                                            renamer
 	id, key, payload, timestamp, version, routeColumn string

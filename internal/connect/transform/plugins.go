@@ -31,13 +31,13 @@ func Plugins() []connect.Plugin {
 		{Name: iceberg + "CopyValue", Aliases: []string{tabular + "CopyValue"}, New: func() instance { return new(copyValue) }},
 		{Name: iceberg + "DebeziumTransform", Aliases: []string{tabular + "DebeziumTransform"}, New: func() instance { return new(icebergDebezium) }},
 		{Name: clickhouse + "KeyToValue", New: func() instance { return new(keyToValue) }},
-		{Name: clickhouse + "ExtractTopic$Key", New: func() instance { return onKey{new(extractTopic)} }},
-		{Name: clickhouse + "ExtractTopic$Value", New: func() instance { return onValue{new(extractTopic)} }},
+		{Name: clickhouse + "ExtractTopic$Key", New: func() instance { return onKey{rewriter: new(extractTopic)} }},
+		{Name: clickhouse + "ExtractTopic$Value", New: func() instance { return onValue{rewriter: new(extractTopic)} }},
 	}
 	add := func(name string, build func() rewriter) {
 		all = append(all,
-			connect.Plugin{Name: apache + name + "$Key", New: func() instance { return onKey{build()} }},
-			connect.Plugin{Name: apache + name + "$Value", New: func() instance { return onValue{build()} }})
+			connect.Plugin{Name: apache + name + "$Key", New: func() instance { return onKey{rewriter: build()} }},
+			connect.Plugin{Name: apache + name + "$Value", New: func() instance { return onValue{rewriter: build()} }})
 	}
 	addHider := func(name string, build func() hider) {
 		all = append(all,

@@ -7,20 +7,24 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/base/java/javaregex"
+	"barnabas/internal/connect/confine"
 )
 
 // filter drops every record, so it is used with a predicate.
-type filter struct{}
+type filter struct{ confine.Harmless }
 
 func (filter) Define(*connect.Keys)                                 {}
 func (filter) Apply(context.Context, *connect.Record) (bool, error) { return false, nil }
 
-type recordIsTombstone struct{}
+type recordIsTombstone struct{ confine.Harmless }
 
 func (recordIsTombstone) Define(*connect.Keys)        {}
 func (recordIsTombstone) Test(r *connect.Record) bool { return r.Value.IsNull() }
 
-type hasHeaderKey struct{ name string }
+type hasHeaderKey struct {
+	confine.Harmless
+	name string
+}
 
 func (p *hasHeaderKey) Define(k *connect.Keys) {
 	k.String(&p.name, "name", "", "Name of a header that the record must have.").Required().Importance("MEDIUM")
@@ -31,6 +35,7 @@ func (p *hasHeaderKey) Test(r *connect.Record) bool {
 }
 
 type topicNameMatches struct {
+	confine.Harmless
 	pattern *javaregex.Regexp
 	results textCache[bool]
 }

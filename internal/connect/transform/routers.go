@@ -8,6 +8,7 @@ import (
 	"barnabas/connect"
 	"barnabas/internal/base/java/javadate"
 	"barnabas/internal/base/java/javaregex"
+	"barnabas/internal/connect/confine"
 )
 
 // renamer rewrites the names that an expression matches in full.
@@ -47,7 +48,10 @@ func (n *renamer) rename(name string) (renamed, error) {
 	})
 }
 
-type regexRouter struct{ renamer }
+type regexRouter struct {
+	confine.Harmless
+	renamer
+}
 
 func (t *regexRouter) Define(k *connect.Keys) {
 	k.String(&t.regex, "regex", "", "Java regular expression that must match the whole topic name.").Required()
@@ -65,6 +69,7 @@ func (t *regexRouter) Apply(_ context.Context, r *connect.Record) (bool, error) 
 }
 
 type timestampRouter struct {
+	confine.Harmless
 	format  string
 	pattern *javadate.Pattern
 	key     []byte // the topic, a NUL and the formatted timestamp

@@ -10,11 +10,13 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/base/java"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/convert/codec"
 )
 
 // timezoneConverter is TimezoneConverter, which moves the times of a change event to another zone.
 type timezoneConverter struct {
+	confine.Harmless
 	builder
 	zone *time.Location
 	// includes is set if rules holds include.list, and not exclude.list.

@@ -6,9 +6,11 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/base/java"
+	"barnabas/internal/connect/confine"
 )
 
 type valueToKey struct {
+	confine.Harmless
 	builder
 	names    []string
 	paths    []fieldPath // one for each name

@@ -8,6 +8,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/base/bounded"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/convert/codec"
 )
 
@@ -19,8 +20,14 @@ type rewriter interface {
 }
 
 type (
-	onKey   struct{ rewriter }
-	onValue struct{ rewriter }
+	onKey struct {
+		confine.Harmless
+		rewriter
+	}
+	onValue struct {
+		confine.Harmless
+		rewriter
+	}
 )
 
 func (t onKey) Apply(_ context.Context, r *connect.Record) (bool, error) {
