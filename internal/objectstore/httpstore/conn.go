@@ -13,15 +13,20 @@ import (
 
 // NewClient returns a client that keeps a number of idle connections. A nil proxy is the environment's.
 func NewClient(idle int, proxy *url.URL) *http.Client {
+	return httpclient.New(ClientOptions(idle, proxy))
+}
+
+// ClientOptions are those of NewClient.
+func ClientOptions(idle int, proxy *url.URL) httpclient.Options {
 	choose := http.ProxyFromEnvironment
 	if proxy != nil {
 		choose = http.ProxyURL(proxy)
 	}
-	return httpclient.New(httpclient.Options{
+	return httpclient.Options{
 		ConnectTimeout: 10 * time.Second, HandshakeTimeout: 10 * time.Second, Proxy: choose,
 		IdleConnections: idle, IdleTimeout: 15 * time.Second, NoCompression: true, LargeUploads: true,
 		Wrap: wrapConn,
-	})
+	}
 }
 
 // sendBuffer is the number of bytes that an upload without TLS reads and writes at a time.

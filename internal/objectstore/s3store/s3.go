@@ -19,6 +19,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 
+	"barnabas/internal/base/httpclient"
 	"barnabas/internal/base/ptr"
 	"barnabas/internal/objectstore"
 	"barnabas/internal/objectstore/httpstore"
@@ -40,7 +41,10 @@ type Store struct {
 type customerKey struct{ algorithm, key, digest *string }
 
 // New checks c. It sends no request, but may read the region from AWS's shared files.
-func New(c objectstore.S3Config) (*Store, error) {
+func New(c objectstore.S3Config) (*Store, error) { return NewWithClient(c, httpclient.New) }
+
+// NewWithClient is New for a caller that builds the HTTP client, for example to limit what it dials.
+func NewWithClient(c objectstore.S3Config, newClient func(httpclient.Options) *http.Client) (*Store, error) {
 	c.PartSize = max(cmp.Or(c.PartSize, 32<<20), objectstore.MinPartSize)
 	c.Attempts = cmp.Or(c.Attempts, 4)
 	c.Backoff = cmp.Or(c.Backoff, 200*time.Millisecond)
@@ -58,7 +62,7 @@ func New(c objectstore.S3Config) (*Store, error) {
 	if (c.AccessKey == "") != (c.SecretKey == "") {
 		return nil, fmt.Errorf("%w: an access key and a secret key must be set together", objectstore.ErrInvalid)
 	}
-	s.client = httpstore.NewClient(cmp.Or(c.IdleConnections, 8), c.Proxy)
+	s.client = newClient(httpstore.ClientOptions(cmp.Or(c.IdleConnections, 8), c.Proxy))
 	s.endpoint.Store(endpoint)
 	s.api = newAPI(endpoint.region, boundedClient{client: s.client, stall: c.StallTimeout})
 	return s, nil

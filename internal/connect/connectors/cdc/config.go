@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/confine"
+	"barnabas/internal/connect/drivers/kafkaconn"
 	"barnabas/internal/connect/drivers/monitoring"
 	"barnabas/internal/connect/drivers/offsetstable"
 )
@@ -27,6 +29,9 @@ type Dialect struct {
 
 // Config holds the keys that all of Debezium's relational connectors have.
 type Config struct {
+	// Limits are those of the connector's owner, or nil.
+	Limits *confine.Limits
+
 	TopicPrefix              string
 	Hostname, User, Password string
 	Port                     int
@@ -216,7 +221,10 @@ func (c *Config) defineSignals(k *connect.Keys) {
 	monitoring.Skip(k, "signal.consumer.")
 	k.Validate(func() error {
 		c.keepUsableChannels()
-		return nil
+		if !slices.Contains(c.signalChannels, "kafka") {
+			return nil
+		}
+		return kafkaconn.CheckLimits(c.Limits, "signal.consumer.", c.signalConsumer)
 	})
 }
 

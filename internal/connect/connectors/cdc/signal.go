@@ -14,7 +14,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/connect"
-	"barnabas/internal/clientkit/cloudclient"
+	"barnabas/internal/connect/drivers/kafkaconn"
 )
 
 // Limits of signals and of the tables that wait for a snapshot. Both are stored in the offset,
@@ -280,7 +280,7 @@ func (n *Incremental) openTopic(ctx context.Context) error {
 		"auto.offset.reset": "earliest", "isolation.level": "read_committed", "max.poll.records": fmt.Sprint(maxWaitingSignals - 1)}
 	maps.Copy(properties, c.signalConsumer)
 	properties["enable.auto.commit"] = "false"
-	consumer, err := cloudclient.NewConsumer(properties, client.Logger(n.emitter.log.With("consumer", "signals")))
+	consumer, err := kafkaconn.NewConsumer(c.Limits, properties, client.Logger(n.emitter.log.With("consumer", "signals")))
 	if err != nil {
 		return connect.Fatal(err)
 	}

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/connectors/clickhouse/endpoint"
-	"barnabas/internal/security/credentials/keystore"
 )
 
 const propertiesKey = "jdbcConnectionProperties"
@@ -35,10 +35,14 @@ type connection struct {
 	timeoutSeconds int
 	insertTimeout  time.Duration
 	settings       map[string]string
+	limits         *confine.Limits
 
 	// warnings describe mistakes in any of the connector's keys that ClickHouse's own connector accepts. Each task logs them.
 	warnings []string
 }
+
+// Confine implements confine.Plugin.
+func (c *connection) Confine(limits *confine.Limits) { c.limits = limits }
 
 func (c *connection) defineConnection(k *connect.Keys) {
 	var properties string
@@ -82,7 +86,7 @@ func (c *connection) check() error {
 	if c.proxy() != nil && (c.proxyHost == "" || c.proxyPort < 1) {
 		return connect.Invalid("proxyType", "a proxy needs proxyHost and proxyPort")
 	}
-	return nil
+	return c.limits.CheckPaths(propertiesKey, c.properties["sslrootcert"], c.properties["sslcert"], c.properties["sslkey"])
 }
 
 func (c *connection) proxy() *url.URL {
@@ -100,7 +104,7 @@ func (c *connection) proxy() *url.URL {
 func (c *connection) open(task connect.Task) (*endpoint.Client, error) {
 	config := endpoint.Config{Address: net.JoinHostPort(strings.Trim(c.host, "[]"), strconv.Itoa(c.port)),
 		User: cmp.Or(c.user, "default"), Password: c.password, Proxy: c.proxy(), Settings: maps.Clone(c.settings),
-		QueryTimeout: time.Duration(c.timeoutSeconds) * time.Second, ExecTimeout: c.insertTimeout}
+		QueryTimeout: time.Duration(c.timeoutSeconds) * time.Second, ExecTimeout: c.insertTimeout, Limits: c.limits}
 	delete(config.Settings, rawTimes) // The sink applies it, also for a server that would refuse it as unknown.
 	for _, warning := range c.warnings {
 		task.WarnOnce(warning)
@@ -126,7 +130,7 @@ func (c *connection) loadTLS() (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: c.serverName}
 	config.InsecureSkipVerify = strings.EqualFold(c.properties["sslmode"], "none")
 	if file := c.properties["sslrootcert"]; file != "" {
-		text, err := keystore.ReadFile(file)
+		text, err := c.limits.ReadStore(file)
 		if err != nil {
 			return nil, err
 		}
@@ -136,11 +140,11 @@ func (c *connection) loadTLS() (*tls.Config, error) {
 		}
 	}
 	if file := c.properties["sslcert"]; file != "" {
-		certificate, err := keystore.ReadFile(file)
+		certificate, err := c.limits.ReadStore(file)
 		if err != nil {
 			return nil, err
 		}
-		key, err := keystore.ReadFile(cmp.Or(c.properties["sslkey"], file))
+		key, err := c.limits.ReadStore(cmp.Or(c.properties["sslkey"], file))
 		if err != nil {
 			return nil, err
 		}

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/localfs"
 )
 
@@ -28,5 +29,18 @@ func TestOnlyAllowedFilesAreRead(t *testing.T) {
 		if _, err := source.readFile(c.path); !errors.Is(err, c.want) {
 			t.Errorf("%s within %s: %v", c.path, c.allowed, err)
 		}
+	}
+}
+
+func TestAnOwnerDoesNotLearnWhichOtherFilesExist(t *testing.T) {
+	home := t.TempDir()
+	must(t, os.WriteFile(filepath.Join(home, "own"), []byte("own"), 0o600))
+	var source connector
+	source.Confine(&confine.Limits{Files: localfs.Home(home, nil)})
+	if data, err := source.readFile("own"); string(data) != "own" {
+		t.Errorf("a relative path: %q, %v", data, err)
+	}
+	if _, err := source.readFile(filepath.Join(t.TempDir(), "missing")); !errors.Is(err, localfs.ErrNotAllowed) {
+		t.Errorf("a missing file elsewhere: %v", err)
 	}
 }

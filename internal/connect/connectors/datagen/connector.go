@@ -9,6 +9,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/base/textfile"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/connectors/datagen/quickstart"
 	"barnabas/internal/connect/localfs"
 )
@@ -32,13 +33,14 @@ type connector struct {
 	maxIntervalMs, iterations, seed    int64
 	seeded                             bool
 	access                             localfs.Access
+	limits                             *confine.Limits
 }
 
 func (c *connector) Define(k *connect.Keys) {
 	k.String(&c.topic, "kafka.topic", "", "The topic to write to.").Required()
 	k.String(&c.quickstart, keyQuickstart, "", "A built-in schema. Set this, schema.string or schema.filename.").OneOf(append(quickstart.Names(), "")...)
 	k.String(&c.schemaText, keyString, "", "The Avro schema of a record, with arg.properties annotations.")
-	k.String(&c.schemaFile, keyFilename, "", "A file on the worker that holds such a schema.")
+	c.limits.DefinePath(k, &c.schemaFile, keyFilename, "A file on the worker that holds such a schema.")
 	k.String(&c.keyField, keyKeyField, "", "The field that becomes the key. Without it a quickstart uses its usual field, and other records have no key.")
 	k.Long(&c.maxIntervalMs, "max.interval", 500, "The longest pause before a record, in milliseconds. Each pause is random. 0 means no pauses.")
 	k.Long(&c.iterations, "iterations", -1, "The number of records of each task. A number below 1 means no limit.")

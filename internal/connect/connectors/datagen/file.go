@@ -8,11 +8,18 @@ import (
 	"os"
 	"syscall"
 
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/localfs"
 	"barnabas/internal/formats/schemas/limits"
 )
 
 const maxFileSize = limits.SchemaBytes
+
+// Confine implements confine.Plugin.
+func (c *connector) Confine(limits *confine.Limits) {
+	c.limits = limits
+	c.access = limits.Files
+}
 
 // UseFiles implements localfs.User. It checks no path, because one that does not exist can name a quickstart.
 func (c *connector) UseFiles(access localfs.Access) (key string, err error) {
@@ -28,6 +35,13 @@ func (c *connector) readFile(path string) (data []byte, err error) {
 			err = withPath.Err
 		}
 	}()
+	// A schema can name further files, and an owner must not learn which of the worker's exist.
+	if c.limits != nil {
+		path, err = c.access.Path(path)
+		if err != nil {
+			return nil, err
+		}
+	}
 	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}

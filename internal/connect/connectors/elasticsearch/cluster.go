@@ -42,11 +42,11 @@ type response struct {
 }
 
 func newCluster(c *connector, confirm func(context.Context) error) (*cluster, error) {
-	secure, err := c.tls.load()
+	secure, err := c.tls.load(c.limits)
 	if err != nil {
 		return nil, err
 	}
-	return &cluster{connector: c, confirm: confirm, http: httpclient.New(httpclient.Options{
+	return &cluster{connector: c, confirm: confirm, http: c.limits.HTTPClient(httpclient.Options{
 		Timeout: c.readTimeout, ConnectTimeout: c.connectTimeout, Proxy: http.ProxyURL(c.proxy), TLS: secure,
 		IdleConnections: c.lanes + 1, IdleTimeout: max(c.idleTimeout, 0), NoCompression: !c.compress,
 	})}, nil

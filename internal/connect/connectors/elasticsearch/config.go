@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/convert/codec"
 )
 
@@ -29,6 +30,7 @@ type connector struct {
 	compress                                 bool
 	connectTimeout, readTimeout, idleTimeout time.Duration
 	tls                                      tlsSettings
+	limits                                   *confine.Limits
 
 	batchSize, lanes, maxBuffered int
 	bulkBytes                     int64
@@ -51,10 +53,13 @@ type connector struct {
 	warnings []string
 }
 
+// Confine implements confine.Plugin.
+func (c *connector) Confine(limits *confine.Limits) { c.limits = limits }
+
 // Define implements connect.Configurable.
 func (c *connector) Define(k *connect.Keys) {
 	c.defineConnection(k)
-	c.tls.define(k, &c.urls)
+	c.tls.define(k, c.limits, &c.urls)
 	c.defineBatching(k)
 	c.defineDocuments(k)
 	c.defineTargets(k)

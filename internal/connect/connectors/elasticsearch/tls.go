@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/security/certs"
 	"barnabas/internal/security/credentials/keystore"
 	"barnabas/internal/security/credentials/tlsconfig"
@@ -23,14 +24,14 @@ type tlsSettings struct {
 	versions                            []string
 }
 
-func (t *tlsSettings) define(k *connect.Keys, urls *[]*url.URL) {
+func (t *tlsSettings) define(k *connect.Keys, limits *confine.Limits, urls *[]*url.URL) {
 	var protocol string
 	k.Group("TLS")
 	k.String(&protocol, "elastic.security.protocol", "PLAINTEXT", "SSL requires every URL to be https. An https URL uses TLS and the keys below in either case.").OneOf("PLAINTEXT", "SSL")
-	k.String(&t.trustFile, sslPrefix+"truststore.location", "", "The JKS, PKCS #12 or PEM file with the certificates to trust. The default is the system's.")
+	limits.DefinePath(k, &t.trustFile, sslPrefix+"truststore.location", "The JKS, PKCS #12 or PEM file with the certificates to trust. The default is the system's.")
 	k.Password(&t.trustPassword, sslPrefix+"truststore.password", "The password of the truststore.")
 	k.Password(&t.trustPEM, sslPrefix+"truststore.certificates", "The certificates to trust, in PEM.").Importance("LOW")
-	k.String(&t.keyFile, sslPrefix+"keystore.location", "", "The JKS, PKCS #12 or PEM file with the client's key and certificate.")
+	limits.DefinePath(k, &t.keyFile, sslPrefix+"keystore.location", "The JKS, PKCS #12 or PEM file with the client's key and certificate.")
 	k.Password(&t.storePassword, sslPrefix+"keystore.password", "The password of the keystore.")
 	k.Password(&t.keyPassword, sslPrefix+"key.password", "The password of the client's key.")
 	k.Password(&t.keyPEM, sslPrefix+"keystore.key", "The client's key, in PEM.").Importance("LOW")
@@ -55,15 +56,15 @@ func (t *tlsSettings) define(k *connect.Keys, urls *[]*url.URL) {
 	})
 }
 
-func readStore(file, inline string) ([]byte, error) {
+func readStore(limits *confine.Limits, file, inline string) ([]byte, error) {
 	if file == "" {
 		return []byte(inline), nil
 	}
-	return keystore.ReadFile(file)
+	return limits.ReadStore(file)
 }
 
 // load reads the stores.
-func (t *tlsSettings) load() (*tls.Config, error) {
+func (t *tlsSettings) load(limits *confine.Limits) (*tls.Config, error) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
 	if slices.Equal(t.versions, []string{"TLSv1.3"}) {
 		c.MinVersion = tls.VersionTLS13
@@ -72,7 +73,7 @@ func (t *tlsSettings) load() (*tls.Config, error) {
 	}
 	if t.trustFile+t.trustPEM != "" {
 		var trusted []*x509.Certificate
-		data, err := readStore(t.trustFile, t.trustPEM)
+		data, err := readStore(limits, t.trustFile, t.trustPEM)
 		if err == nil {
 			trusted, err = keystore.Trusted(data, t.trustPassword)
 		}
@@ -82,7 +83,7 @@ func (t *tlsSettings) load() (*tls.Config, error) {
 		c.RootCAs = certs.Pool(trusted)
 	}
 	if t.keyFile+t.keyPEM != "" {
-		data, err := readStore(t.keyFile, t.keyPEM+"\n"+t.chainPEM)
+		data, err := readStore(limits, t.keyFile, t.keyPEM+"\n"+t.chainPEM)
 		if err == nil {
 			c.Certificates, err = keystore.Identities(data, t.storePassword, t.keyPassword)
 		}

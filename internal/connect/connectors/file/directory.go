@@ -13,7 +13,6 @@ import (
 	"barnabas/internal/base/retry"
 	"barnabas/internal/base/textfile"
 	"barnabas/internal/connect/convert/codec"
-	"barnabas/internal/connect/localfs"
 )
 
 type directoryConnector struct {
@@ -22,7 +21,7 @@ type directoryConnector struct {
 	scanInterval, quiet, retention         time.Duration
 	maxFiles, maxLine                      int
 	addHeaders                             bool
-	access                                 localfs.Access
+	files
 
 	delimiter           string
 	columns             []string
@@ -35,7 +34,7 @@ type directoryConnector struct {
 }
 
 func (c *directoryConnector) Define(k *connect.Keys) {
-	k.String(&c.directory, "directory", "", "Directory whose files are read and followed. Subdirectories are not.").Required()
+	c.limits.DefinePath(k, &c.directory, "directory", "Directory whose files are read and followed. Subdirectories are not.").Required()
 	k.String(&c.topic, "topic", "", "Topic that receives the records.").Required()
 	k.String(&c.format, "format", "lines", "lines makes a string of each line, csv a struct of each row, and jsonl a value without a schema of each line.").OneOf("lines", "csv", "jsonl").Importance("HIGH")
 	k.List(&c.include, "file.pattern", "*", "Names of the files to read, with the wildcards *, ? and [a-z], in any case.").Importance("HIGH").Check(checkPatterns)

@@ -122,7 +122,7 @@ func (s *directorySource) list(now time.Time) (map[string]bool, error) {
 				continue
 			}
 			// Of several links to one file, one that is selected counts.
-			id := fileID{inode: inodeOf(info), created: creationTime(path)}
+			id := fileID{inode: inodeOf(info), created: creationTime(s.access.Absolute(path))}
 			if first := files[id]; first == nil || !first.selected {
 				files[id] = s.update(cmp.Or(first, s.files[id], &listedFile{id: id, found: now}), info, now)
 			}

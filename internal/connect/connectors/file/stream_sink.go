@@ -15,14 +15,14 @@ import (
 )
 
 type streamSinkConnector struct {
-	path   string
-	access localfs.Access
+	path string
+	files
 	// syncDirectory makes the names in a directory durable. Tests replace it.
 	syncDirectory func(path string) error
 }
 
 func (c *streamSinkConnector) Define(k *connect.Keys) {
-	k.String(&c.path, "file", "", "File to which each value is appended as a line. Without one the task writes to standard output.").Importance("HIGH")
+	c.defineFile(k, &c.path, "File to which each value is appended as a line. Without one the task writes to standard output.").Importance("HIGH")
 }
 
 func (c *streamSinkConnector) OpenSink(_ context.Context, task connect.SinkTask) (connect.Sink, error) {
@@ -38,7 +38,7 @@ func (c *streamSinkConnector) OpenSink(_ context.Context, task connect.SinkTask)
 	info, err := file.Stat()
 	if err == nil && info.Mode().IsRegular() {
 		s.regular = true
-		err = c.syncDirectory(filepath.Dir(c.path))
+		err = c.syncDirectory(filepath.Dir(c.access.Absolute(c.path)))
 		// With several tasks, an unfinished line may be one that another is writing.
 		_, tasks := task.ID()
 		s.torn = tasks == 1 && endsWithinLine(c.access, c.path)

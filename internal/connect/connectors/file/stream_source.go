@@ -15,7 +15,6 @@ import (
 	"barnabas/connect"
 	"barnabas/internal/base/retry"
 	"barnabas/internal/base/textfile"
-	"barnabas/internal/connect/localfs"
 )
 
 // streamIdleWait is the time between two reads at the end of the file.
@@ -24,11 +23,11 @@ const streamIdleWait = 100 * time.Millisecond
 type streamSourceConnector struct {
 	path, topic        string
 	batchSize, maxLine int
-	access             localfs.Access
+	files
 }
 
 func (c *streamSourceConnector) Define(k *connect.Keys) {
-	k.String(&c.path, "file", "", "File to read and follow. Without one the task reads standard input and keeps no offset.").Importance("HIGH")
+	c.defineFile(k, &c.path, "File to read and follow. Without one the task reads standard input and keeps no offset.").Importance("HIGH")
 	k.String(&c.topic, "topic", "", "Topic that receives one record for each line.").Required()
 	k.Int(&c.batchSize, "batch.size", 2000, "Greatest number of lines between two offsets that can be committed.").Min(1).Importance("LOW")
 	k.Int(&c.maxLine, "max.line.bytes", 16<<20, "Length of the longest line. A longer one is a bad record under errors.tolerance.").Min(1).Max(lineLimit).Importance("LOW")
@@ -292,7 +291,7 @@ func (s *streamSource) followRotation(batch connect.Batch) error {
 		return err
 	}
 	read := s.position + s.skipped + int64(len(s.pending))
-	named, err := os.Stat(s.path)
+	named, err := os.Stat(s.access.Absolute(s.path))
 	// An empty successor is not followed yet, because the writer may still have the old file.
 	replaced := err == nil && !os.SameFile(current, named) && named.Size() > 0
 	truncated := s.rewritten || current.Size() < read

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/confine"
 )
 
 // Plugins returns the sink.
@@ -41,6 +42,12 @@ type connector struct {
 
 // RefusalLimit implements connect.RefusalLimiter.
 func (c *connector) RefusalLimit() (key string, limit int) { return maxBadRecordsKey, c.maxBadRecords }
+
+// Confine implements confine.Plugin.
+func (c *connector) Confine(limits *confine.Limits) {
+	c.connection.limits = limits
+	c.reporter.limits = limits
+}
 
 // Define implements connect.Configurable.
 func (c *connector) Define(k *connect.Keys) {

@@ -15,8 +15,8 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/base/httpclient"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/security/credentials/props"
-	"barnabas/internal/security/credentials/tlsconfig"
 )
 
 // maxResponseBytes limits what is read of a response's headers, and of its decompressed body.
@@ -26,7 +26,8 @@ type connectionSettings struct {
 	connectTimeout, requestTimeout time.Duration
 	proxy                          *url.URL // nil without a proxy
 	// tls holds Kafka's ssl.* properties.
-	tls props.Map
+	tls    props.Map
+	limits *confine.Limits
 }
 
 func (s *connectionSettings) define(k *connect.Keys) {
@@ -76,7 +77,7 @@ func (s *connectionSettings) defineTLS(k *connect.Keys) {
 		if !checkHost {
 			s.tls["ssl.endpoint.identification.algorithm"] = ""
 		}
-		return nil
+		return s.limits.CheckLocations("https.", s.tls)
 	})
 }
 
@@ -98,14 +99,14 @@ func (s *connectionSettings) open(server *url.URL) (*endpoint, error) {
 		options.Proxy = http.ProxyURL(s.proxy)
 	}
 	if server.Scheme == "https" {
-		stores, err := tlsconfig.Load(s.tls)
+		stores, err := s.limits.LoadTLS(s.tls)
 		if err != nil {
 			return nil, connect.Fatal(fmt.Errorf("https.ssl.*: %w", err))
 		}
 		options.TLS = stores.Client(server.Hostname())
 	}
 	origin := url.URL{Scheme: server.Scheme, User: server.User, Host: server.Host}
-	return &endpoint{client: httpclient.New(options), origin: origin, name: server.Scheme + "://" + server.Host}, nil
+	return &endpoint{client: s.limits.HTTPClient(options), origin: origin, name: server.Scheme + "://" + server.Host}, nil
 }
 
 // request is an HTTP request. Its target is an encoded path and query.

@@ -13,8 +13,9 @@ import (
 
 	"barnabas/client"
 	"barnabas/connect"
-	"barnabas/internal/clientkit/cloudclient"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/convert/jsonvalue"
+	"barnabas/internal/connect/drivers/kafkaconn"
 	"barnabas/internal/connect/drivers/monitoring"
 )
 
@@ -26,6 +27,7 @@ type reporterSettings struct {
 	common, producer, admin map[string]string
 	results, errors         reportTopic
 	errorsAs                string
+	limits                  *confine.Limits
 }
 
 // reportTopic is a topic for reports. An empty name turns it off.
@@ -55,10 +57,22 @@ func (s *reporterSettings) define(k *connect.Keys) {
 		if s.servers == "" {
 			return nil
 		}
-		producerErr := cloudclient.Check(client.ForProducer, s.properties(s.producer))
-		adminErr := cloudclient.Check(client.ForAdmin, s.properties(s.admin))
+		if err := s.checkLimits(); err != nil {
+			return err
+		}
+		producerErr := kafkaconn.Check(s.limits, client.ForProducer, s.properties(s.producer))
+		adminErr := kafkaconn.Check(s.limits, client.ForAdmin, s.properties(s.admin))
 		return errors.Join(invalid("reporter.producer.", producerErr), invalid("reporter.admin.", adminErr))
 	})
+}
+
+// checkLimits looks at the common paths first, so that a mistake names the key that was written.
+func (s *reporterSettings) checkLimits() error {
+	if err := s.limits.CheckLocations("reporter.", s.common); err != nil {
+		return err
+	}
+	return errors.Join(kafkaconn.CheckLimits(s.limits, "reporter.producer.", s.properties(s.producer)),
+		kafkaconn.CheckLimits(s.limits, "reporter.admin.", s.properties(s.admin)))
 }
 
 func (t *reportTopic) define(k *connect.Keys, prefix, name, doc string) {
@@ -122,14 +136,14 @@ func (s *reporterSettings) open(ctx context.Context, task connect.Task) (r *repo
 	r = &reporter{results: s.results, errors: s.errors, errorsAs: s.errorsAs}
 	r.results.name = strings.ReplaceAll(r.results.name, "${connector}", task.Connector())
 	r.errors.name = strings.ReplaceAll(r.errors.name, "${connector}", task.Connector())
-	admin, err := cloudclient.NewAdmin(s.properties(s.admin), client.Logger(task.Log()))
+	admin, err := kafkaconn.NewAdmin(s.limits, s.properties(s.admin), client.Logger(task.Log()))
 	if err != nil {
 		return nil, connect.Fatal(fmt.Errorf("the reporter: %w", err))
 	}
 	if err := errors.Join(r.results.create(ctx, admin), r.errors.create(ctx, admin), admin.Close()); err != nil {
 		return nil, err
 	}
-	r.producer, err = cloudclient.NewProducer(s.properties(s.producer), client.Logger(task.Log()))
+	r.producer, err = kafkaconn.NewProducer(s.limits, s.properties(s.producer), client.Logger(task.Log()))
 	if err != nil {
 		return nil, connect.Fatal(fmt.Errorf("the reporter: %w", err))
 	}

@@ -16,6 +16,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/base/httpclient"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/security/credentials/oauth"
 )
 
@@ -42,9 +43,9 @@ type catalog struct {
 	now     func() time.Time // the clock of storage keys
 }
 
-func openCatalog(ctx context.Context, properties map[string]string) (*catalog, error) {
-	c := &catalog{properties: maps.Clone(properties), token: properties["token"], client: httpclient.New(httpclient.Options{
-		Timeout: requestTimeout, Proxy: http.ProxyFromEnvironment, HTTP2: true,
+func openCatalog(ctx context.Context, limits *confine.Limits, properties map[string]string) (*catalog, error) {
+	c := &catalog{properties: maps.Clone(properties), token: properties["token"], client: limits.HTTPClient(httpclient.Options{
+		Timeout: requestTimeout, Proxy: limits.WorkerProxy, HTTP2: true,
 		IdleConnections: 2, IdleTimeout: 15 * time.Second,
 	})}
 	c.renewal = make(chan struct{}, 1)

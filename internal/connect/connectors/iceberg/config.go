@@ -12,6 +12,7 @@ import (
 	"barnabas/connect"
 	"barnabas/internal/base/java/javaregex"
 	"barnabas/internal/base/sorting"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/convert/truncation"
 )
 
@@ -53,6 +54,7 @@ type connector struct {
 	// catalog holds the properties of the catalog and of its storage, without their prefix.
 	catalog map[string]string
 	role    storageRole
+	limits  *confine.Limits
 	// warnings describes the settings that are ignored, as they are by Apache Iceberg's sink or without harm.
 	warnings []string
 }
@@ -63,6 +65,9 @@ type tableConfig struct {
 	partitionBy []partitionTerm
 	route       *javaregex.Regexp
 }
+
+// Confine implements confine.Plugin.
+func (c *connector) Confine(limits *confine.Limits) { c.limits = limits }
 
 func (c *connector) Define(k *connect.Keys) {
 	var partitionBy string

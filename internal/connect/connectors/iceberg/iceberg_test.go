@@ -117,7 +117,7 @@ func TestCatalogUsesPrefixHeadersAndRenewedTokens(t *testing.T) {
 	}))
 	defer server.Close()
 	properties := map[string]string{"uri": server.URL + "/", "warehouse": "w 1", "credential": "me:s:1", "scope": "all", "header.X-Realm": "r"}
-	c, err := openCatalog(t.Context(), properties)
+	c, err := openCatalog(t.Context(), nil, properties)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -135,7 +135,7 @@ func TestCatalogUsesPrefixHeadersAndRenewedTokens(t *testing.T) {
 	for _, wrong := range []map[string]string{{"credential": "me:hunter2"}, {"credential": "", "token": "hunter2"}} {
 		changed := maps.Clone(properties)
 		maps.Copy(changed, wrong)
-		if _, err := openCatalog(t.Context(), changed); !connect.IsFatal(err) || !strings.Contains(err.Error(), "credential") || strings.Contains(err.Error(), "hunter2") {
+		if _, err := openCatalog(t.Context(), nil, changed); !connect.IsFatal(err) || !strings.Contains(err.Error(), "credential") || strings.Contains(err.Error(), "hunter2") {
 			t.Errorf("with %v: %v", wrong, err)
 		}
 	}

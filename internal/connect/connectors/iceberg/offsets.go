@@ -97,7 +97,7 @@ func hasProperties(properties, want map[string]string) bool {
 
 // AlterOffsets removes the offsets of the partitions from the tables, so that those of the group apply.
 func (c *connector) AlterOffsets(ctx context.Context, connector string, offsets map[client.TopicPartition]int64) error {
-	catalog, err := openCatalog(ctx, c.catalog)
+	catalog, err := openCatalog(ctx, c.limits, c.catalog)
 	if err != nil {
 		return err
 	}

@@ -107,7 +107,7 @@ func (c *connector) OpenSink(ctx context.Context, task connect.SinkTask) (connec
 		task.WarnOnce(warning)
 	}
 	var err error
-	s.catalog, err = openCatalog(ctx, c.catalog)
+	s.catalog, err = openCatalog(ctx, c.limits, c.catalog)
 	if err != nil {
 		return nil, err
 	}

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/drivers/s3conn"
 	"barnabas/internal/objectstore"
-	"barnabas/internal/objectstore/s3store"
 )
 
 const (
@@ -39,7 +39,11 @@ func storageError(err error) error {
 // locate returns the store and the key of a location in the table.
 func (t *table) locate(location string) (objectstore.Store, string, error) {
 	if path := strings.TrimPrefix(location, "file:"); strings.HasPrefix(path, "///") || (strings.HasPrefix(path, "/") && !strings.HasPrefix(path, "//")) {
-		return objectstore.Files("/"), strings.TrimLeft(path, "/"), nil
+		allowed, err := t.sink.limits.Path(catalogPrefix+"warehouse", path)
+		if err != nil {
+			return nil, "", connect.Fatal(err)
+		}
+		return objectstore.Files("/"), strings.TrimLeft(allowed, "/"), nil
 	}
 	scheme, rest, _ := strings.Cut(location, "://")
 	if scheme != "s3" && scheme != "s3a" && scheme != "s3n" {
@@ -64,7 +68,7 @@ func (t *table) locate(location string) (objectstore.Store, string, error) {
 			keys.take(t.loaded)
 			config.KeySource = keys
 		}
-		store, err := s3store.New(config)
+		store, err := s3conn.Open(t.sink.limits, config, catalogPrefix+accessKeyProperty)
 		if err != nil {
 			return nil, "", storageError(err)
 		}

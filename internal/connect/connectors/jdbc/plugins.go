@@ -8,6 +8,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/base/sorting"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/connectors/jdbc/dialect"
 	"barnabas/internal/connect/connectors/jdbc/dialect/mysql"
 	"barnabas/internal/connect/connectors/jdbc/dialect/postgres"
@@ -35,6 +36,7 @@ type database struct {
 	zoneName, calendarName           string
 	quoting                          string
 	quotes                           bool
+	limits                           *confine.Limits
 
 	// Set by validation.
 	db       *dbconn.Config
@@ -42,6 +44,9 @@ type database struct {
 	traits   *dialect.Traits
 	calendar dialect.Calendar
 }
+
+// Confine implements confine.Plugin.
+func (d *database) Confine(limits *confine.Limits) { d.limits = limits }
 
 func (d *database) defineURL(k *connect.Keys) {
 	k.Group("Database")
@@ -86,6 +91,10 @@ func (d *database) validate() (err error) {
 	d.db, err = dbconn.ParseURL(text)
 	if err != nil {
 		return connect.Invalid("connection.url", "%v", err)
+	}
+	d.db.Limits = d.limits
+	if err := d.limits.CheckPaths("connection.url", d.db.TLS.Paths()...); err != nil {
+		return err
 	}
 	if d.db.User == "" {
 		d.db.User = d.user

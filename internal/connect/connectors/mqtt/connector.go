@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/confine"
 )
 
 // Plugins returns the source connector.
@@ -26,12 +27,16 @@ type connector struct {
 
 	trustStore, trustStorePassword          string
 	keyStore, keyStorePassword, keyPassword string
+	limits                                  *confine.Limits
 }
 
 type server struct {
 	address string
 	tls     bool
 }
+
+// Confine implements confine.Plugin.
+func (c *connector) Confine(limits *confine.Limits) { c.limits = limits }
 
 func (c *connector) Define(k *connect.Keys) {
 	var uris []string
@@ -44,9 +49,9 @@ func (c *connector) Define(k *connect.Keys) {
 	k.Int(&c.connectSeconds, "mqtt.connect.timeout.seconds", 30, "The time limit for connecting to one broker.").Min(1)
 	k.Int(&c.keepAlive, "mqtt.keepalive.interval.seconds", 60, "The silence after which either side gives up the connection.").Min(1).Max(math.MaxUint16)
 	k.Group("TLS")
-	k.String(&c.trustStore, "mqtt.ssl.trust.store.path", "", "The trusted certificates, as PEM, PKCS#12 or JKS. The default is those of the system.")
+	c.limits.DefinePath(k, &c.trustStore, "mqtt.ssl.trust.store.path", "The trusted certificates, as PEM, PKCS#12 or JKS. The default is those of the system.")
 	k.Password(&c.trustStorePassword, "mqtt.ssl.trust.store.password", "The password of the trust store.")
-	k.String(&c.keyStore, "mqtt.ssl.key.store.path", "", "The client's key and certificate, as PEM, PKCS#12 or JKS.")
+	c.limits.DefinePath(k, &c.keyStore, "mqtt.ssl.key.store.path", "The client's key and certificate, as PEM, PKCS#12 or JKS.")
 	k.Password(&c.keyStorePassword, "mqtt.ssl.key.store.password", "The password of the key store.")
 	k.Password(&c.keyPassword, "mqtt.ssl.key.password", "The password of the key.")
 	k.Group("Messages")

@@ -19,7 +19,7 @@ import (
 func (c *connector) tlsConfig() (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if c.trustStore != "" {
-		data, err := keystore.ReadFile(c.trustStore)
+		data, err := c.limits.ReadStore(c.trustStore)
 		var trusted []*x509.Certificate
 		if err == nil {
 			trusted, err = keystore.Trusted(data, c.trustStorePassword)
@@ -30,7 +30,7 @@ func (c *connector) tlsConfig() (*tls.Config, error) {
 		config.RootCAs = certs.Pool(trusted)
 	}
 	if c.keyStore != "" {
-		data, err := keystore.ReadFile(c.keyStore)
+		data, err := c.limits.ReadStore(c.keyStore)
 		if err == nil {
 			config.Certificates, err = keystore.Identities(data, c.keyStorePassword, c.keyPassword)
 		}
@@ -70,10 +70,11 @@ func (c *connector) dial(ctx context.Context, clientID string) (conn net.Conn, r
 func (c *connector) dialServer(ctx context.Context, s server, config *tls.Config, clientID string) (conn net.Conn, resumed bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(c.connectSeconds)*time.Second)
 	defer cancel()
+	dialer := c.limits.Dialer(net.Dialer{})
 	if s.tls {
-		conn, err = (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", s.address)
+		conn, err = (&tls.Dialer{NetDialer: dialer, Config: config}).DialContext(ctx, "tcp", s.address)
 	} else {
-		conn, err = new(net.Dialer).DialContext(ctx, "tcp", s.address)
+		conn, err = dialer.DialContext(ctx, "tcp", s.address)
 	}
 	if err != nil {
 		return nil, false, err

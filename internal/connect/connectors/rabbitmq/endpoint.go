@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/security/credentials/props"
 	"barnabas/internal/security/credentials/tlsconfig"
 )
@@ -39,7 +40,11 @@ type endpoint struct {
 	protocol                         string
 	// tlsKeys holds the values by the names of Kafka's ssl.* properties.
 	tlsKeys map[string]*string
+	limits  *confine.Limits
 }
+
+// Confine implements confine.Plugin.
+func (e *endpoint) Confine(limits *confine.Limits) { e.limits = limits }
 
 func (e *endpoint) defineEndpoint(k *connect.Keys) {
 	var hosts []string
@@ -67,7 +72,7 @@ func (e *endpoint) defineEndpoint(k *connect.Keys) {
 		if e.frameSize > 0 {
 			e.frameSize = max(e.frameSize, minFrameSize)
 		}
-		return errors.Join(e.parseHosts(hosts, strconv.Itoa(port)), e.checkTLS())
+		return errors.Join(e.parseHosts(hosts, strconv.Itoa(port)), e.checkTLS(), e.limits.CheckLocations(tlsPrefix, e.tlsValues()))
 	})
 }
 
@@ -150,7 +155,7 @@ func (e *endpoint) loadTLS(log *slog.Logger) (*tlsconfig.Config, error) {
 		}
 		return nil, nil
 	}
-	config, err := tlsconfig.Load(values)
+	config, err := e.limits.LoadTLS(values)
 	if err != nil {
 		return nil, connect.Fatal(fmt.Errorf("%sssl.*: %w", tlsPrefix, err))
 	}

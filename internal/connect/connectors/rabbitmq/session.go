@@ -60,7 +60,7 @@ func clientName(task connect.Task) string {
 }
 
 func (e *endpoint) dialHost(ctx context.Context, address string, stores *tlsconfig.Config, name string) (*session, error) {
-	dialer := net.Dialer{Timeout: e.connectTimeout}
+	dialer := e.limits.Dialer(net.Dialer{Timeout: e.connectTimeout})
 	tcp, err := dialer.DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, err

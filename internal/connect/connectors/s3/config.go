@@ -10,8 +10,10 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/convert/avrovalue"
 	"barnabas/internal/connect/convert/codec"
+	"barnabas/internal/connect/drivers/s3conn"
 	"barnabas/internal/objectstore"
 	"barnabas/internal/objectstore/s3store"
 )
@@ -29,6 +31,8 @@ const (
 	parquetFormat = "io.confluent.connect.s3.format.parquet.ParquetFormat"
 	bytesFormat   = "io.confluent.connect.s3.format.bytearray.ByteArrayFormat"
 )
+
+const accessKey = "aws.access.key.id"
 
 // The keys of an assumed role, and the provider class that they belong to.
 const (
@@ -49,7 +53,8 @@ const maxTags = 7
 type connector struct {
 	now func() time.Time
 	// group is the consumer group, whose offsets hold the plans.
-	group string
+	group  string
+	limits *confine.Limits
 
 	store                objectstore.S3Config
 	conditional, tagging bool
@@ -74,6 +79,9 @@ type connector struct {
 	partitioner partitioner
 }
 
+// Confine implements confine.Plugin.
+func (c *connector) Confine(limits *confine.Limits) { c.limits = limits }
+
 // Define implements connect.Configurable.
 func (c *connector) Define(k *connect.Keys) {
 	c.defineBucket(k)
@@ -86,7 +94,7 @@ func (c *connector) Define(k *connect.Keys) {
 		name, _ := k.Lookup("name")
 		group, _ := k.Lookup("consumer.override.group.id")
 		c.group = cmp.Or(strings.TrimSpace(group), "connect-"+strings.TrimSpace(name))
-		store, err := s3store.New(c.store)
+		store, err := s3conn.Open(c.limits, c.store, accessKey)
 		if err == nil {
 			store.Close()
 		}
@@ -138,7 +146,7 @@ func (c *connector) defineAccess(k *connect.Keys) {
 	var proxy, user, password string
 	s := &c.store
 	k.Group("Access")
-	k.String(&s.AccessKey, "aws.access.key.id", "", "An access key. Without one, credentials come from the worker's environment, a web identity, the shared credentials file, or the role of the container or instance.")
+	k.String(&s.AccessKey, accessKey, "", "An access key. Without one, credentials come from the worker's environment, a web identity, the shared credentials file, or the role of the container or instance.")
 	k.Password(&s.SecretKey, "aws.secret.access.key", "The secret of the access key.")
 	c.defineRole(k)
 	k.String(&s.Encryption, "s3.ssea.name", "", "Server-side encryption: AES256, aws:kms or aws:kms:dsse.").Importance("LOW")
@@ -180,6 +188,8 @@ func (c *connector) defineRole(k *connect.Keys) {
 		assumes := strings.EqualFold(provider, roleProvider)
 		c.environmentOnly = strings.EqualFold(provider, environmentProvider1) || strings.EqualFold(provider, environmentProvider2)
 		switch {
+		case c.environmentOnly && c.limits != nil:
+			return c.limits.Refuse(providerKey, "the worker's variables")
 		case c.environmentOnly && c.store.AccessKey != "":
 			return connect.Invalid(providerKey, "this provider reads only the worker's environment; remove it or aws.access.key.id")
 		case assumes && r.ARN == "":
@@ -202,7 +212,7 @@ func (c *connector) openStore() (*s3store.Store, error) {
 			return nil, errors.New("the class in " + providerKey + " needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY in the worker's environment")
 		}
 	}
-	return s3store.New(s)
+	return s3conn.Open(c.limits, s, accessKey)
 }
 
 func (c *connector) defineFormats(k *connect.Keys) {

@@ -3,6 +3,8 @@ package dbconn
 import (
 	"strings"
 	"time"
+
+	"barnabas/internal/connect/confine"
 )
 
 // Dialect is a family of servers that share a protocol.
@@ -47,6 +49,8 @@ type Config struct {
 	TLS            TLS
 	ConnectTimeout time.Duration // for each address, including the login; 0 means 30 s
 	ReadTimeout    time.Duration // for each read from the socket; 0 means none
+	// Limits are those of the connector's owner, or nil.
+	Limits *confine.Limits
 
 	// PostgreSQL only.
 	Application    string            // application_name; "" means "barnabas-connect"

@@ -61,7 +61,7 @@ func (c *Config) ConnectPostgres(ctx context.Context) (*pgconn.PgConn, error) {
 		config.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsStandby
 	}
 	return connectAny(ctx, c, func(ctx context.Context, host string, port uint16) (*pgconn.PgConn, error) {
-		secure, err := c.TLS.attempts(host, port)
+		secure, err := c.TLS.attempts(c.Limits, host, port)
 		if err != nil {
 			return nil, settingError{err}
 		}
@@ -77,7 +77,7 @@ func (c *Config) ConnectPostgres(ctx context.Context) (*pgconn.PgConn, error) {
 // ConnectMySQL logs in to the first address that works.
 func (c *Config) ConnectMySQL(ctx context.Context) (*mysqlconn.Conn, error) {
 	return connectAny(ctx, c, func(ctx context.Context, host string, port uint16) (*mysqlconn.Conn, error) {
-		secure, err := c.TLS.attempts(host, port)
+		secure, err := c.TLS.attempts(c.Limits, host, port)
 		if err != nil {
 			return nil, settingError{err}
 		}
@@ -139,7 +139,7 @@ func splitAddr(addr string) (string, uint16, error) {
 
 // dial connects with keepalives that detect a silent peer of an idle connection within 30 seconds.
 func (c *Config) dial(ctx context.Context, network, addr string) (net.Conn, error) {
-	dialer := net.Dialer{KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interval: 5 * time.Second, Count: 3}}
+	dialer := c.Limits.Dialer(net.Dialer{KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: 15 * time.Second, Interval: 5 * time.Second, Count: 3}})
 	conn, err := dialer.DialContext(ctx, network, addr)
 	if err != nil || c.ReadTimeout == 0 {
 		return conn, err

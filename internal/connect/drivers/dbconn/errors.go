@@ -15,6 +15,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/base/posix"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/drivers/mysqlconn"
 	"barnabas/internal/connect/secrets"
 )
@@ -54,7 +55,7 @@ func Classify(err error) Class {
 		return classifyMySQL(e)
 	}
 	_, setting := errors.AsType[settingError](err)
-	if setting || isUntrusted(err) || errors.Is(err, mysqlconn.ErrUnsupported) {
+	if setting || isUntrusted(err) || errors.Is(err, mysqlconn.ErrUnsupported) || errors.Is(err, confine.ErrAddress) {
 		return Refused
 	}
 	return Passing

@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/security/certs"
 	"barnabas/internal/security/credentials/keystore"
 )
@@ -54,6 +55,9 @@ type TLS struct {
 	MinVersion, MaxVersion uint16
 }
 
+// Paths returns the paths of all files. Those that are not set are empty.
+func (t *TLS) Paths() []string { return []string{t.RootFile, t.CertFile, t.KeyFile} }
+
 // setVersions reads a list of Java's protocol names. Those before TLS 1.2 are never used.
 func (t *TLS) setVersions(list string) error {
 	var versions []uint16
@@ -82,7 +86,7 @@ func (m TLSMode) sslmode() string {
 // verifies is left to pgx. The files are read here, because pgx knows neither Java's stores nor its keys.
 //
 // The roots apply only to the modes that verify, as in the Java drivers. For libpq they would turn require into verify-ca.
-func (t *TLS) attempts(host string, port uint16) (*pgconn.Config, error) {
+func (t *TLS) attempts(limits *confine.Limits, host string, port uint16) (*pgconn.Config, error) {
 	parsed, err := parseNeutral(t.Mode)
 	if err != nil || parsed.TLSConfig == nil {
 		return parsed, err
@@ -99,7 +103,7 @@ func (t *TLS) attempts(host string, port uint16) (*pgconn.Config, error) {
 		config.CipherSuites = suitesWithRSA()
 	}
 	if t.Mode >= VerifyCA && t.RootFile != "" {
-		data, err := keystore.ReadFile(t.RootFile)
+		data, err := limits.ReadStore(t.RootFile)
 		if err != nil {
 			return nil, fmt.Errorf("trusted certificates: %w", err)
 		}
@@ -110,7 +114,7 @@ func (t *TLS) attempts(host string, port uint16) (*pgconn.Config, error) {
 		config.RootCAs = certs.Pool(roots)
 	}
 	if t.KeyFile != "" || t.CertFile != "" {
-		identities, err := t.identities()
+		identities, err := t.identities(limits)
 		if err != nil {
 			return nil, fmt.Errorf("client certificate and key: %w", err)
 		}
@@ -143,16 +147,16 @@ func explainHandshake(err error) error {
 	return err
 }
 
-func (t *TLS) identities() ([]tls.Certificate, error) {
+func (t *TLS) identities(limits *confine.Limits) ([]tls.Certificate, error) {
 	if t.KeyFile == "" {
 		return nil, errors.New("a certificate is set without its key")
 	}
-	data, err := keystore.ReadFile(t.KeyFile)
+	data, err := limits.ReadStore(t.KeyFile)
 	if err != nil {
 		return nil, err
 	}
 	if t.CertFile != "" {
-		certificate, err := keystore.ReadFile(t.CertFile)
+		certificate, err := limits.ReadStore(t.CertFile)
 		if err != nil {
 			return nil, err
 		}

@@ -43,7 +43,7 @@ func TestTLSModesVerifyTheIssuerAndTheHost(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		config, err := (&TLS{Mode: mode, RootFile: c.root}).attempts(c.host, 1)
+		config, err := (&TLS{Mode: mode, RootFile: c.root}).attempts(nil, c.host, 1)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -58,7 +58,7 @@ func TestURLLimitsTheTLSVersions(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		secure, err := c.TLS.attempts("h", 1)
+		secure, err := c.TLS.attempts(nil, "h", 1)
 		if err != nil || [2]uint16{secure.TLSConfig.MinVersion, secure.TLSConfig.MaxVersion} != want {
 			t.Errorf("%s: got %+v, %v", query, secure, err)
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net"
 	"strings"
 	"time"
 
@@ -67,7 +68,10 @@ func Connect(ctx context.Context, config Config, log *slog.Logger, adjust ...fun
 
 // driverOptions looks up the DNS records of a mongodb+srv string, and reads the stores.
 func driverOptions(config Config, uri *URI, log *slog.Logger) (*options.ClientOptions, error) {
-	o := options.Client().SetAppName("barnabas-connect").
+	if err := config.checkLimits("of the connection string", uri); err != nil {
+		return nil, connect.Fatal(err)
+	}
+	o := options.Client().SetAppName("barnabas-connect").SetDialer(config.Limits.Dialer(net.Dialer{})).
 		SetConnectTimeout(cmp.Or(config.ConnectTimeout, 10*time.Second)).
 		SetHeartbeatInterval(max(cmp.Or(config.HeartbeatInterval, 10*time.Second), 500*time.Millisecond)).
 		SetServerSelectionTimeout(cmp.Or(config.ServerSelectionTimeout, 30*time.Second)).
@@ -100,7 +104,7 @@ func driverOptions(config Config, uri *URI, log *slog.Logger) (*options.ClientOp
 		}
 		return o, nil
 	}
-	loaded, err := settings.load()
+	loaded, err := settings.load(config.Limits)
 	return o.SetTLSConfig(loaded), connect.Fatal(err)
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/confine"
 )
 
 // Config describes a connection. The connection string takes precedence over the other fields,
@@ -23,6 +24,8 @@ type Config struct {
 	ConnectTimeout, HeartbeatInterval, ServerSelectionTimeout time.Duration
 	// Timeout limits one operation; see Client.Bound. Zero means DefaultTimeout.
 	Timeout time.Duration
+	// Limits are those of the connector's owner, or nil.
+	Limits *confine.Limits
 }
 
 // DefineKeys declares the connection keys of MongoDB's own source and sink connectors.
@@ -30,9 +33,9 @@ func (c *Config) DefineKeys(k *connect.Keys) {
 	k.Group("Connection")
 	k.String(&c.URI, "connection.uri", "mongodb://localhost:27017,localhost:27018,localhost:27019", "The connection string, with the options of the Java driver.").
 		Type("PASSWORD").Importance("HIGH")
-	k.String(&c.TLS.TrustStore, "connection.ssl.truststore", "", "The trusted certificates, as PEM, PKCS#12 or JKS. The default is those of the system.")
+	c.Limits.DefinePath(k, &c.TLS.TrustStore, "connection.ssl.truststore", "The trusted certificates, as PEM, PKCS#12 or JKS. The default is those of the system.")
 	k.Password(&c.TLS.TrustStorePassword, "connection.ssl.truststorePassword", "The password of the trust store.")
-	k.String(&c.TLS.KeyStore, "connection.ssl.keystore", "", "The client's key and certificate, as PEM, PKCS#12 or JKS.")
+	c.Limits.DefinePath(k, &c.TLS.KeyStore, "connection.ssl.keystore", "The client's key and certificate, as PEM, PKCS#12 or JKS.")
 	k.Password(&c.TLS.KeyStorePassword, "connection.ssl.keystorePassword", "The password of the key store.")
 	if version, _ := k.Lookup("server.api.version"); strings.Contains(version, ".") {
 		k.NoEffect("its value is a release of MongoDB, and the only version of the Stable API is 1", "server.api.version")
@@ -49,9 +52,6 @@ func (c *Config) DefineKeys(k *connect.Keys) {
 		if c.APIVersion != "" && c.APIVersion != "1" {
 			return connect.Invalid("server.api.version", "the only version is 1")
 		}
-		if _, err := ParseURI(c.URI); err != nil {
-			return connect.Invalid("connection.uri", "%v", err)
-		}
-		return nil
+		return c.CheckURI("connection.uri")
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"fmt"
 
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/security/certs"
 	"barnabas/internal/security/credentials/keystore"
 	"barnabas/internal/security/credentials/tlsconfig"
@@ -34,10 +35,10 @@ func (t TLS) withFallback(other TLS) TLS {
 }
 
 // load reads the stores. The driver sets the server name for each host.
-func (t TLS) load() (*tls.Config, error) {
+func (t TLS) load(limits *confine.Limits) (*tls.Config, error) {
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if t.TrustStore != "" {
-		data, err := keystore.ReadFile(t.TrustStore)
+		data, err := limits.ReadStore(t.TrustStore)
 		if err != nil {
 			return nil, fmt.Errorf("trust store: %w", err)
 		}
@@ -48,7 +49,7 @@ func (t TLS) load() (*tls.Config, error) {
 		config.RootCAs = certs.Pool(roots)
 	}
 	if t.KeyStore != "" {
-		data, err := keystore.ReadFile(t.KeyStore)
+		data, err := limits.ReadStore(t.KeyStore)
 		if err != nil {
 			return nil, fmt.Errorf("key store: %w", err)
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/connectors/cdc"
 	"barnabas/internal/connect/drivers/mongoconn"
 )
@@ -20,6 +21,12 @@ const (
 type seeds struct {
 	hosts    string
 	discover bool
+}
+
+// Confine implements confine.Plugin.
+func (c *connector) Confine(limits *confine.Limits) {
+	c.Limits = limits
+	c.connection.Limits = limits
 }
 
 func (c *connector) defineConnection(k *connect.Keys) {
@@ -40,7 +47,7 @@ func (c *connector) defineConnection(k *connect.Keys) {
 	k.Millis(&to.ServerSelectionTimeout, "mongodb.server.selection.timeout.ms", 30*time.Second, "How long to wait for a suitable member.").Min(0)
 	k.Millis(&to.HeartbeatInterval, "mongodb.heartbeat.frequency.ms", 10*time.Second, "Time between checks of each member.").Min(0)
 	k.Millis(&to.Timeout, "mongodb.socket.timeout.ms", 0, "Time limit for a response; 0 means five minutes.").Min(0)
-	defineTLS(k, &to.TLS)
+	defineTLS(k, to.Limits, &to.TLS)
 	k.Refuse("mongodb.authentication.class", "Java classes cannot be loaded; use authMechanism in the connection string", "io.debezium.connector.mongodb.connection.DefaultMongoDbAuthProvider")
 	k.NoEffect("one task reads one change stream, also of a sharded cluster", "mongodb.connection.mode", "mongodb.connection.string.shard.params", "mongodb.task.id",
 		"mongodb.poll.interval.ms", "mongodb.poll.interval.sec")
@@ -48,12 +55,12 @@ func (c *connector) defineConnection(k *connect.Keys) {
 	k.Validate(func() error { return c.resolveURI(from) })
 }
 
-func defineTLS(k *connect.Keys, to *mongoconn.TLS) {
+func defineTLS(k *connect.Keys, limits *confine.Limits, to *mongoconn.TLS) {
 	k.Bool(&to.Enabled, "mongodb.ssl.enabled", false, "Whether connections use TLS.")
 	k.Bool(&to.AnyHostname, "mongodb.ssl.invalid.hostname.allowed", false, "Whether to accept a trusted certificate that was issued for another host.")
-	k.String(&to.TrustStore, "mongodb.ssl.truststore", "", "The trusted certificates, as PEM, PKCS#12 or JKS. The default is those of the system.")
+	limits.DefinePath(k, &to.TrustStore, "mongodb.ssl.truststore", "The trusted certificates, as PEM, PKCS#12 or JKS. The default is those of the system.")
 	k.Password(&to.TrustStorePassword, "mongodb.ssl.truststore.password", "Password of the trust store.")
-	k.String(&to.KeyStore, "mongodb.ssl.keystore", "", "The client's key and certificate, as PEM, PKCS#12 or JKS.")
+	limits.DefinePath(k, &to.KeyStore, "mongodb.ssl.keystore", "The client's key and certificate, as PEM, PKCS#12 or JKS.")
 	k.Password(&to.KeyStorePassword, "mongodb.ssl.keystore.password", "Password of the key store.")
 	k.NoEffect("the format of a store is recognized by its content", "mongodb.ssl.keystore.type", "mongodb.ssl.truststore.type")
 }
@@ -68,9 +75,6 @@ func (c *connector) resolveURI(from seeds) (err error) {
 		key = hostsKey
 		to.URI, err = from.uri()
 	}
-	if err == nil {
-		_, err = mongoconn.ParseURI(to.URI)
-	}
 	if err != nil {
 		return connect.Invalid(key, "%v", err)
 	}
@@ -78,7 +82,7 @@ func (c *connector) resolveURI(from seeds) (err error) {
 	if authority, _, _ := strings.Cut(strings.ReplaceAll(rest, "?", "/"), "/"); strings.Contains(authority, "@") {
 		to.User = ""
 	}
-	return nil
+	return to.CheckURI(key)
 }
 
 func (s seeds) uri() (string, error) {

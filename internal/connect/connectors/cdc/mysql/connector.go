@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/connectors/cdc"
 	"barnabas/internal/connect/drivers/dbconn"
 )
@@ -46,6 +47,14 @@ type Connector struct {
 	adjustYears                 bool
 	unsignedMode, onUnknownRows string
 	converters                  []converter
+}
+
+// Confine implements confine.Plugin.
+func (c *Connector) Confine(limits *confine.Limits) {
+	c.common.Limits = limits
+	c.server.Limits = limits
+	c.history.limits = limits
+	c.history.access = limits.Files
 }
 
 // Define implements connect.Configurable.
@@ -125,9 +134,9 @@ func (c *Connector) defineConnection(k *connect.Keys) {
 		modes = []string{"disable", "trust", "verify-ca", "verify-full"}
 	}
 	k.String(&mode, "database.ssl.mode", modes[0], "Whether TLS is used, and what is verified.").OneOf(modes...)
-	k.String(&tls.RootFile, "database.ssl.truststore", "", "Trusted certificates as PEM, PKCS#12 or JKS; the default is the system's.")
+	c.server.Limits.DefinePath(k, &tls.RootFile, "database.ssl.truststore", "Trusted certificates as PEM, PKCS#12 or JKS; the default is the system's.")
 	k.Password(&tls.RootPassword, "database.ssl.truststore.password", "Password of the trust store.")
-	k.String(&tls.KeyFile, "database.ssl.keystore", "", "The client's key and certificate as PKCS#12 or JKS.")
+	c.server.Limits.DefinePath(k, &tls.KeyFile, "database.ssl.keystore", "The client's key and certificate as PKCS#12 or JKS.")
 	k.Password(&tls.KeyPassword, "database.ssl.keystore.password", "Password of the key store.")
 	k.Validate(func() (err error) {
 		c.server.Dialect = dbconn.MySQL

@@ -65,8 +65,8 @@ func (c *Connector) defineDriverKeys(k *connect.Keys) {
 	asked.defineMode(k)
 	tls := &c.server.TLS
 	if asked.key != "" || modeRequiresTLS(k) {
-		defineStore(k, "trustCertificateKeyStore", &tls.RootFile, &tls.RootPassword)
-		defineStore(k, "clientCertificateKeyStore", &tls.KeyFile, &tls.KeyPassword)
+		c.defineStore(k, "trustCertificateKeyStore", &tls.RootFile, &tls.RootPassword)
+		c.defineStore(k, "clientCertificateKeyStore", &tls.KeyFile, &tls.KeyPassword)
 	}
 	k.Validate(func() error {
 		if asked.key == "" {
@@ -116,10 +116,11 @@ func modeRequiresTLS(k *connect.Keys) bool {
 }
 
 // defineStore declares the driver's properties for a key store. The keys database.ssl.* take precedence.
-func defineStore(k *connect.Keys, store string, file, password *string) {
+func (c *Connector) defineStore(k *connect.Keys, store string, file, password *string) {
 	var location, secret string
 	for _, name := range cdc.DriverKeys(k, store+"Url") {
 		k.String(&location, name, "", "The file: URL of the store.")
+		k.Validate(func() error { return c.server.Limits.CheckPaths(name, pathOfStore(location)) })
 	}
 	for _, name := range cdc.DriverKeys(k, store+"Password") {
 		k.Password(&secret, name, "Password of the store.")
@@ -129,9 +130,11 @@ func defineStore(k *connect.Keys, store string, file, password *string) {
 	}
 	k.Validate(func() error {
 		if *file == "" && location != "" {
-			*file = posix.PathOfURL(strings.TrimPrefix(location, "file:"))
+			*file = pathOfStore(location)
 			*password = secret
 		}
 		return nil
 	})
 }
+
+func pathOfStore(url string) string { return posix.PathOfURL(strings.TrimPrefix(url, "file:")) }

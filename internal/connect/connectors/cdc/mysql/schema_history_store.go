@@ -12,7 +12,8 @@ import (
 
 	"barnabas/client"
 	"barnabas/connect"
-	"barnabas/internal/clientkit/cloudclient"
+	"barnabas/internal/connect/confine"
+	"barnabas/internal/connect/drivers/kafkaconn"
 	"barnabas/internal/connect/localfs"
 )
 
@@ -24,6 +25,7 @@ type historyStore struct {
 	topic, servers, file  string
 	consumer, oldConsumer map[string]string
 	access                localfs.Access
+	limits                *confine.Limits
 }
 
 // UseFiles implements localfs.User. It checks no path, because only some takeovers read the history.
@@ -39,7 +41,7 @@ func (h *historyStore) define(k *connect.Keys) {
 	k.String(&h.servers, prefix+".kafka.bootstrap.servers", "", "Brokers that have that topic.").Alias(oldPrefix + ".kafka.bootstrap.servers")
 	k.Prefixed(&h.consumer, prefix+".consumer.", "Properties of the consumer of that topic.").Type("PASSWORD")
 	k.Prefixed(&h.oldConsumer, oldPrefix+".consumer.", "The same in Debezium 1.").Type("PASSWORD")
-	k.String(&h.file, prefix+".file.filename", "", "The file with the history, if its class is FileSchemaHistory.").Alias(oldPrefix + ".file.filename")
+	h.limits.DefinePath(k, &h.file, prefix+".file.filename", "The file with the history, if its class is FileSchemaHistory.").Alias(oldPrefix + ".file.filename")
 	k.NoEffect("no schema history is written, and only Debezium's topic or file is read", prefix, prefix+".", oldPrefix, oldPrefix+".")
 	class, set := k.Lookup(prefix)
 	if !set {
@@ -53,7 +55,10 @@ func (h *historyStore) define(k *connect.Keys) {
 		if !strings.Contains(class, ".File") {
 			h.file = ""
 		}
-		return nil
+		if h.topic == "" {
+			return nil
+		}
+		return kafkaconn.CheckLimits(h.limits, prefix+".consumer.", h.consumerProperties())
 	})
 }
 
@@ -69,7 +74,7 @@ func (h *historyStore) read(ctx context.Context, visit func(number int64, value 
 }
 
 func (h *historyStore) readFile(ctx context.Context, visit func(int64, []byte) error) (err error) {
-	info, err := os.Stat(h.file)
+	info, err := os.Stat(h.access.Absolute(h.file))
 	if err != nil {
 		return err
 	}
@@ -105,7 +110,7 @@ func (h *historyStore) consumerProperties() client.Properties {
 
 // readTopic reads partition 0, the only one that Debezium writes to.
 func (h *historyStore) readTopic(ctx context.Context, visit func(int64, []byte) error) (err error) {
-	consumer, err := cloudclient.NewConsumer(h.consumerProperties())
+	consumer, err := kafkaconn.NewConsumer(h.limits, h.consumerProperties())
 	if err != nil {
 		return err
 	}

@@ -7,11 +7,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"strings"
 	"time"
+
+	"barnabas/internal/base/httpclient"
+	"barnabas/internal/connect/confine"
 )
 
 const (
@@ -33,13 +35,15 @@ type Config struct {
 	QueryTimeout, ExecTimeout time.Duration
 	// Settings are sent with every statement.
 	Settings map[string]string
+	// Limits are those of the connector's owner, or nil.
+	Limits *confine.Limits
 }
 
 // Client is a pool of connections to one server.
 type Client struct {
-	config    Config
-	url       string
-	transport *http.Transport
+	config Config
+	url    string
+	client *http.Client
 }
 
 // New returns a client. It does no I/O.
@@ -48,19 +52,15 @@ func New(config Config) *Client {
 	if config.TLS != nil {
 		c.url = "https://" + config.Address
 	}
-	c.transport = &http.Transport{
-		Proxy:               http.ProxyURL(config.Proxy),
-		DialContext:         (&net.Dialer{Timeout: config.QueryTimeout}).DialContext,
-		TLSClientConfig:     config.TLS,
-		TLSHandshakeTimeout: config.QueryTimeout,
-		IdleConnTimeout:     idleTimeout,
-		DisableCompression:  true,
-	}
+	c.client = config.Limits.HTTPClient(httpclient.Options{
+		Proxy: http.ProxyURL(config.Proxy), TLS: config.TLS, ConnectTimeout: config.QueryTimeout, HandshakeTimeout: config.QueryTimeout,
+		IdleConnections: http.DefaultMaxIdleConnsPerHost, IdleTimeout: idleTimeout, NoCompression: true,
+	})
 	return c
 }
 
 // Close closes the connections.
-func (c *Client) Close() { c.transport.CloseIdleConnections() }
+func (c *Client) Close() { c.client.CloseIdleConnections() }
 
 // Identifier quotes the name of a database, table or column.
 func Identifier(name string) string { return quote(name, '`') }
@@ -152,7 +152,7 @@ func (c *Client) post(ctx context.Context, timeout time.Duration, p payload) ([]
 	request.SetBasicAuth(c.config.User, c.config.Password)
 	request.Header.Set("Content-Type", "application/octet-stream")
 	request.Header.Set("User-Agent", "barnabas-connect")
-	response, err := c.transport.RoundTrip(request) // It follows no redirect, which would take the password along.
+	response, err := c.client.Transport.RoundTrip(request) // It follows no redirect, which would take the password along.
 	if err != nil {
 		return nil, c.transportError(err)
 	}

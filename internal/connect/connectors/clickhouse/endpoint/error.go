@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
+
+	"barnabas/internal/connect/confine"
 )
 
 // Class says what a failed statement means for its sender.
@@ -57,6 +59,9 @@ func ClassOf(err error) Class {
 func (c *Client) transportError(err error) error {
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		return &Error{Class: Permanent, text: fmt.Sprintf("the certificate of %s is not trusted; see sslrootcert in jdbcConnectionProperties: %v", c.url, err)}
+	}
+	if errors.Is(err, confine.ErrAddress) {
+		return &Error{Class: Permanent, text: err.Error()}
 	}
 	if _, ok := errors.AsType[tls.RecordHeaderError](err); ok {
 		return &Error{Class: Permanent, text: c.url + " does not use TLS; check port and ssl"}

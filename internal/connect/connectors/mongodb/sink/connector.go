@@ -10,6 +10,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/base/sorting"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/drivers/mongoconn"
 )
 
@@ -33,6 +34,9 @@ type connector struct {
 	// warnings are logged when a task opens.
 	warnings []string
 }
+
+// Confine implements confine.Plugin.
+func (c *connector) Confine(limits *confine.Limits) { c.connection.Limits = limits }
 
 // Define implements connect.Configurable.
 func (c *connector) Define(k *connect.Keys) {

@@ -12,6 +12,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/base/java/javaregex"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/drivers/mongoconn"
 )
 
@@ -76,6 +77,9 @@ func (c *connector) ExactlyOnce() bool { return !c.mayCopy() }
 func (*connector) RereadsAfterRestart() {}
 
 func (c *connector) mayCopy() bool { return c.startupMode == modeCopy || c.onHistoryLost == modeCopy }
+
+// Confine implements confine.Plugin.
+func (c *connector) Confine(limits *confine.Limits) { c.connection.Limits = limits }
 
 func (c *connector) Define(k *connect.Keys) {
 	c.connection.DefineKeys(k)
