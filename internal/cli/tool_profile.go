@@ -41,10 +41,11 @@ func followProfile(name string, args []string) ([]string, error) {
 	switch {
 	case err != nil || cluster.Name == "":
 		return args, err
-	case name != "connect":
+	case name != "connect" || cluster.Properties[profile.ConnectKey] != "":
 		return append(slices.Clone(args), "--profile", cluster.Name), nil
 	case !cluster.IsLocal():
-		return nil, fmt.Errorf("the profile %s is chosen, and profiles do not store the address of Connect; add --url with the address of a worker", cluster.Name)
+		return nil, fmt.Errorf("the profile %s is chosen, and has no Connect worker; add --url, or name one with: barnabas profile set %[1]s %s=URL",
+			cluster.Name, profile.ConnectKey)
 	}
 	return args, nil
 }

@@ -2,7 +2,7 @@
 // which credentials. It opens no connection.
 //
 // A profile is the file profiles/NAME.properties in the configuration directory. It has the
-// properties of a Kafka client and of a schema registry's client, and the number of its format in
+// properties of a Kafka client and of clients of a schema registry and of Connect, and the number of its format in
 // barnabas.profile.version; without that key it has format 1. The file current-profile holds the
 // name of the profile that applies when no other is chosen.
 //
@@ -11,7 +11,8 @@
 //
 // Files:
 //
-//	profile.go  Profile: its checks, and what may be shown of it
-//	store.go    the files
-//	resolve.go  Cluster: a profile combined with a command line
+//	profile.go   Profile: its checks, and what may be shown of it
+//	services.go  what Connect and another user take from it
+//	store.go     the files
+//	resolve.go   Cluster: a profile combined with a command line
 package profile

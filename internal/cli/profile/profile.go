@@ -21,6 +21,7 @@ import (
 const (
 	ServersKey       = "bootstrap.servers"
 	RegistryKey      = "schema.registry.url"
+	ConnectKey       = connectPrefix + "url"
 	TokenEndpointKey = "sasl.oauthbearer.token.endpoint.url"
 )
 
@@ -41,7 +42,7 @@ func (p *Profile) Servers() string { return strings.Join(settings.List(p.Propert
 // ClientProperties returns a new map with the properties of a Kafka client.
 func (p *Profile) ClientProperties() map[string]string {
 	props := maps.Clone(p.Properties)
-	maps.DeleteFunc(props, func(key, _ string) bool { return isRegistryKey(key) })
+	maps.DeleteFunc(props, func(key, _ string) bool { return isRegistryKey(key) || strings.HasPrefix(key, connectPrefix) })
 	return props
 }
 
@@ -127,6 +128,8 @@ func checkProperty(key, value string) error {
 		return checkServers(value)
 	case key == RegistryKey && slices.Contains(publicURLs(value), Hidden):
 		return fmt.Errorf("%s must list URLs such as %s; put a login into basic.auth.user.info", key, DefaultRegistry)
+	case key == ConnectKey && (len(publicURLs(value)) != 1 || publicURLs(value)[0] == Hidden):
+		return fmt.Errorf("%s must be one URL such as https://connect.example.com:8083", key)
 	case isPath && (damagedPath().MatchString(value) || strings.ContainsFunc(value, unicode.IsControl)):
 		return fmt.Errorf(`%s: write the path with / or \\, because a single \ is an escape`, key)
 	case key == "sasl.username" || key == "sasl.password" || key == "sasl.mechanisms" || key == "ssl.ca.location":

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"barnabas/internal/cli/profile"
@@ -12,7 +13,10 @@ import (
 	"barnabas/internal/security/credentials/jaas"
 )
 
-const defaultMechanism = "SCRAM-SHA-512"
+const (
+	defaultMechanism = "SCRAM-SHA-512"
+	userInfoKey      = "basic.auth.user.info"
+)
 
 // mechanisms returns those of SASL that take a user and a password.
 func mechanisms() []string { return []string{defaultMechanism, "SCRAM-SHA-256", "PLAIN"} }
@@ -25,14 +29,17 @@ func createCommand() short.Command {
 			"barnabas profile create test -b kafka.test:9092 --registry http://kafka.test:8081 --use",
 			"barnabas profile create prod -b kafka.example.com:9093 --tls --user alice",
 			"barnabas profile create prod --command-config client.properties",
+			"barnabas profile create shop --user shop",
 		},
 		Args: []short.Arg{{Name: "NAME"}},
 		Options: []short.Option{
 			{Name: "bootstrap-server", Letter: "b", Value: "HOST:PORT", Help: "The brokers, separated by commas."},
 			{Name: "registry", Value: "URL", Help: "The schema registry."},
+			{Name: "connect", Value: "URL", Help: "A Connect worker."},
 			{Name: "tls", Help: "Connect to the brokers with TLS."},
-			{Name: "ca", Value: "FILE", Kind: short.File, Help: "The certificates to trust, for the brokers and the registry. Implies --tls."},
-			{Name: "user", Value: "NAME", Help: "The user for SASL, and for a registry with HTTPS. The password is asked for, or read from standard input."},
+			{Name: "ca", Value: "FILE", Kind: short.File, Help: "The certificates to trust, for the brokers, the registry and Connect. Implies --tls."},
+			{Name: "user", Value: "NAME", Help: "The user for SASL, and for a registry and Connect with HTTPS. The password is asked for, or read from standard input. " +
+				"Without brokers, the addresses and certificates are those of the chosen profile."},
 			{Name: "password", Value: "PASSWORD", Help: "The password. Other users of the machine can see a command line."},
 			{Name: "mechanism", Value: "NAME", Choices: mechanisms(), Help: "The SASL mechanism of --user; the default is the first."},
 			{Name: "command-config", Value: "FILE", Kind: short.File, Help: "A file of client properties to copy into the profile. It may be one of kcat."},
@@ -60,6 +67,14 @@ func create(c *short.Call) error {
 	if err := translateLibrdkafka(props); err != nil {
 		return err
 	}
+	if c.Has("connect") {
+		props[profile.ConnectKey] = c.Get("connect")
+	}
+	if props[profile.ServersKey] == "" && c.Has("user") {
+		if err := addChosenAddresses(c, props); err != nil {
+			return withExit(err)
+		}
+	}
 	if props[profile.ServersKey] == "" {
 		return short.Usagef("the brokers are missing: add -b HOST:PORT")
 	}
@@ -74,6 +89,27 @@ func create(c *short.Call) error {
 		return use(c, name)
 	}
 	c.Printf("Choose it with --profile %s, or with: barnabas profile use %[1]s\n", name)
+	return nil
+}
+
+// addChosenAddresses adds what props lacks of the chosen profile's cluster, if there is one.
+func addChosenAddresses(c *short.Call, props map[string]string) error {
+	name, _, err := profile.Chosen("")
+	if name == "" || err != nil {
+		return err
+	}
+	chosen, err := profile.Load(name)
+	if err != nil {
+		return err
+	}
+	common := chosen.Addresses()
+	if mechanism := chosen.Properties["sasl.mechanism"]; slices.Contains(mechanisms(), mechanism) {
+		common["sasl.mechanism"] = mechanism
+	}
+	for key, value := range common {
+		props[key] = cmp.Or(props[key], value)
+	}
+	c.Printf("The addresses and certificates are those of the profile %s (%s).\n", name, chosen.Servers())
 	return nil
 }
 
@@ -110,7 +146,8 @@ func addSecurity(c *short.Call, props map[string]string) error {
 
 func hasRegistryLogin(props map[string]string) bool {
 	for key := range props {
-		if strings.Contains(key, "basic.auth.") || strings.HasPrefix(key, "bearer.auth.") {
+		isLogin := strings.HasSuffix(key, userInfoKey) || strings.Contains(key, "bearer.auth.")
+		if isLogin && !strings.HasPrefix(key, "connect.") {
 			return true
 		}
 	}
@@ -126,9 +163,17 @@ func addLogin(c *short.Call, props map[string]string) (err error) {
 		}
 	}
 	mechanism := cmp.Or(c.Get("mechanism"), strings.TrimSpace(props["sasl.mechanism"]), defaultMechanism)
+	// A copied file may have one login for the brokers and the services. The new user must not keep any part of it.
+	if replaced := (&profile.Profile{Properties: props}).Login(); replaced != "" {
+		for key, value := range props {
+			if strings.HasSuffix(key, userInfoKey) && value == replaced {
+				props[key] = c.Get("user") + ":" + password
+			}
+		}
+	}
 	// A registry without TLS would show the password to the network.
 	if registry := props[profile.RegistryKey]; strings.HasPrefix(registry, "https:") && !strings.Contains(registry, "@") && !hasRegistryLogin(props) {
-		props["basic.auth.user.info"] = c.Get("user") + ":" + password
+		props[userInfoKey] = c.Get("user") + ":" + password
 	}
 	setLogin(props, mechanism, c.Get("user"), password)
 	return nil

@@ -33,13 +33,21 @@ type client struct {
 	base *url.URL
 }
 
-func newClient(ctx context.Context, address, configFile string) (*client, error) {
+func parseURL(address string) (*url.URL, error) {
 	if !strings.Contains(address, "://") {
 		address = "http://" + address
 	}
 	base, err := url.Parse(strings.TrimRight(address, "/"))
 	if err != nil || base.Host == "" || (base.Scheme != "http" && base.Scheme != "https") || base.RawQuery != "" || base.Fragment != "" {
 		return nil, errors.New("--url must be http://HOST:PORT or https://HOST:PORT")
+	}
+	return base, nil
+}
+
+func newClient(ctx context.Context, address, configFile string) (*client, error) {
+	base, err := parseURL(address)
+	if err != nil {
+		return nil, err
 	}
 	var list []properties.Property
 	if configFile != "" {
@@ -49,12 +57,17 @@ func newClient(ctx context.Context, address, configFile string) (*client, error)
 		}
 	}
 	values := properties.Map(list)
-	user, password, hasLogin := strings.Cut(values["basic.auth.user.info"], ":")
+	hasLogin := strings.Contains(values["basic.auth.user.info"], ":")
 	// A file with ssl.* keys shows that its password is not meant to be sent in the clear.
 	if configFile != "" && base.Scheme != "https" && (!hasLogin || len(values) > 1) {
 		return nil, errors.New("--command-config needs an https --url, unless it has only basic.auth.user.info")
 	}
-	if hasLogin {
+	return newClientWith(ctx, base, values)
+}
+
+// newClientWith returns a client with the login and the ssl.* keys of values.
+func newClientWith(ctx context.Context, base *url.URL, values map[string]string) (_ *client, err error) {
+	if user, password, hasLogin := strings.Cut(values["basic.auth.user.info"], ":"); hasLogin {
 		base.User = url.UserPassword(user, password)
 	}
 	c := &client{ctx: ctx, base: base}

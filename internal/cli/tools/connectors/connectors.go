@@ -32,6 +32,7 @@ func Options() *options.Set {
 	set := options.New(
 		options.Option{Name: "url", Argument: options.Required, Value: "url", Default: "http://127.0.0.1:8083", Help: "The REST API of any worker of the group."},
 		options.Option{Name: "command-config", Argument: options.Required, Value: "file", Help: "A properties file with basic.auth.user.info=USER:PASSWORD, and the ssl.* keys for an https URL."},
+		options.Option{Name: "profile", Argument: options.Required, Value: "name", Help: "A profile with connect.url, in place of --url and --command-config. (default: the chosen one)"},
 		options.Option{Name: "dry-run", Help: "With apply: only validate."},
 		options.Option{Name: "only-failed", Help: "With restart: restart only what has failed."},
 		options.Option{Name: "task", Argument: options.Required, Value: "number", Help: "With restart: restart only this task."},
@@ -117,7 +118,7 @@ func run(set *options.Set, o tool.IO) (err error) {
 		return fmt.Errorf("%s takes %s", cmd.name, cmd.argument)
 	}
 	for _, flag := range set.Given() {
-		if flag != "url" && flag != "command-config" && !slices.Contains(cmd.flags, flag) {
+		if flag != "url" && flag != "command-config" && flag != "profile" && !slices.Contains(cmd.flags, flag) {
 			return fmt.Errorf("%s has no option %s", cmd.name, options.Option{Name: flag}.Dashed())
 		}
 	}
@@ -126,7 +127,7 @@ func run(set *options.Set, o tool.IO) (err error) {
 	if err != nil {
 		return err
 	}
-	c.client, err = newClient(o.Context, set.Get("url"), set.Get("command-config"))
+	c.client, err = chosenClient(o.Context, set)
 	if err != nil {
 		return err
 	}

@@ -41,6 +41,13 @@ func NewClient(ssl map[string]string) (*http.Client, error) {
 		}
 		c.RootCAs = certs.Pool(trusted)
 	}
+	if certificates := text("ssl.truststore.certificates"); certificates != "" {
+		trusted, err := keystore.Trusted([]byte(certificates), "")
+		if err != nil {
+			return nil, fmt.Errorf("ssl.truststore.certificates: %w", err)
+		}
+		c.RootCAs = certs.Pool(trusted)
+	}
 	if _, set := ssl[HostCheckKey]; set && text(HostCheckKey) == "" {
 		c.InsecureSkipVerify = true // the chain is still verified
 		c.VerifyConnection = func(state tls.ConnectionState) error {

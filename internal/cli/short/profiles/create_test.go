@@ -1,0 +1,59 @@
+package profiles
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"barnabas/internal/cli/profile"
+	"barnabas/internal/cli/short"
+	"barnabas/internal/cli/tool"
+)
+
+func TestAProfileOfAnotherUserKeepsTheAddressesAndNoLogin(t *testing.T) {
+	t.Setenv(profile.DirVariable, t.TempDir())
+	t.Setenv(profile.Variable, "")
+	file := filepath.Join(t.TempDir(), "admin.properties")
+	const text = `bootstrap.servers=k:1
+security.protocol=SASL_SSL
+sasl.mechanism=SCRAM-SHA-256
+sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username="admin" password="hunter2";
+ssl.truststore.certificates=authority
+schema.registry.url=https://r
+schema.registry.basic.auth.user.info=admin:hunter2
+connect.url=https://c
+`
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	const trust = "ssl.truststore.certificates:authority]"
+	for _, step := range []struct{ line, connect string }{
+		{"admin --use -X ssl.keystore.key=hunter2 --command-config " + file, "https://c map[basic.auth.user.info:admin:hunter2 " + trust},
+		{"copied --user shop --command-config " + file, "https://c map[basic.auth.user.info:shop:own " + trust},
+		{"chosen --user shop", "https://c map[basic.auth.user.info:shop:own " + trust},
+		{"plain --user shop --connect http://c", "http://c map[]"},
+		{"apart --user shop -X connect.basic.auth.user.info=a:b -X connect.ssl.truststore.type=PEM", "https://c map[basic.auth.user.info:a:b ssl.truststore.type:PEM]"},
+	} {
+		var out strings.Builder
+		words := strings.Fields("create " + step.line)
+		if exit := short.Run(Command(), words, tool.IO{Context: t.Context(), Stdin: strings.NewReader("own\n"), Stdout: &out, Stderr: &out}); exit != 0 {
+			t.Fatalf("%s: exit %d\n%s", step.line, exit, &out)
+		}
+		p, err := profile.Load(words[1])
+		if err != nil {
+			t.Fatal(err)
+		}
+		if url, properties := p.Connect(); fmt.Sprint(url, " ", properties) != step.connect || p.ClientProperties()[profile.ConnectKey] != "" {
+			t.Errorf("%s: Connect has %s %v, want %s", step.line, url, properties, step.connect)
+		}
+		registryLogin := p.Properties[userInfoKey] + p.Properties["schema.registry."+userInfoKey]
+		if registryLogin != p.Login() || p.Properties[profile.RegistryKey] != "https://r" || p.Properties["sasl.mechanism"] != "SCRAM-SHA-256" {
+			t.Errorf("%s: %v", step.line, p.Properties)
+		}
+		if p.Name != "admin" && strings.Contains(fmt.Sprint(p.Properties), "hunter2") {
+			t.Errorf("%s keeps a secret of admin: %v", step.line, p.Properties)
+		}
+	}
+}
