@@ -23,31 +23,25 @@ func takesProfile(c completion.Command) bool {
 // chosen. It returns the arguments with that profile, if they name no address.
 func followProfile(name string, args []string) ([]string, error) {
 	_, isWhy := why.Arguments(args)
-	hasDefault := name == "doctor" || name == "connect" || (isWhy && (name == "topics" || name == "groups"))
+	hasDefault := name == "doctor" || (isWhy && (name == "topics" || name == "groups"))
 	isOwnChoice := func(word string) bool {
 		option := optionName(word)
-		return slices.Contains([]string{"profile", "admin", "url", "help", "h", "version"}, option) || strings.HasPrefix(option, "boot") || strings.HasPrefix(option, "command-c")
+		return slices.Contains([]string{"profile", "admin", "help", "h", "version"}, option) || strings.HasPrefix(option, "boot") || strings.HasPrefix(option, "command-c")
 	}
 	if !hasDefault {
 		return args, nil
 	}
-	if at := slices.Index(args, "-b"); at >= 0 && name != "connect" { // as in the short commands
+	if at := slices.Index(args, "-b"); at >= 0 { // as in the short commands
 		return slices.Replace(slices.Clone(args), at, at+1, "--bootstrap-server"), nil
 	}
 	if slices.ContainsFunc(args, isOwnChoice) {
 		return args, nil
 	}
 	cluster, err := profile.Resolve("", nil)
-	switch {
-	case err != nil || cluster.Name == "":
+	if err != nil || cluster.Name == "" {
 		return args, err
-	case name != "connect" || cluster.Properties[profile.ConnectKey] != "":
-		return append(slices.Clone(args), "--profile", cluster.Name), nil
-	case !cluster.IsLocal():
-		return nil, fmt.Errorf("the profile %s is chosen, and has no Connect worker; add --url, or name one with: barnabas profile set %[1]s %s=URL",
-			cluster.Name, profile.ConnectKey)
 	}
-	return args, nil
+	return append(slices.Clone(args), "--profile", cluster.Name), nil
 }
 
 // expandProfile replaces --profile NAME among the arguments of one of Kafka's tools with the

@@ -21,9 +21,11 @@ import (
 const (
 	ServersKey       = "bootstrap.servers"
 	RegistryKey      = "schema.registry.url"
-	ConnectKey       = connectPrefix + "url"
+	ConnectKey       = "connect.url"
 	TokenEndpointKey = "sasl.oauthbearer.token.endpoint.url"
 )
+
+const jaasKey = "sasl.jaas.config"
 
 // Hidden stands for a value that is not shown.
 const Hidden = "(hidden)"
@@ -42,12 +44,8 @@ func (p *Profile) Servers() string { return strings.Join(settings.List(p.Propert
 // ClientProperties returns a new map with the properties of a Kafka client.
 func (p *Profile) ClientProperties() map[string]string {
 	props := maps.Clone(p.Properties)
-	maps.DeleteFunc(props, func(key, _ string) bool { return isRegistryKey(key) || strings.HasPrefix(key, connectPrefix) })
+	maps.DeleteFunc(props, func(key, _ string) bool { return isRegistryKey(key) || isConnectKey(key) })
 	return props
-}
-
-func isRegistryKey(key string) bool {
-	return strings.HasPrefix(key, "schema.registry.") || strings.HasPrefix(key, "basic.auth.") || strings.HasPrefix(key, "bearer.auth.")
 }
 
 // Shown returns the properties for display. A value is Hidden unless its key is known to hold no secret.
@@ -128,8 +126,8 @@ func checkProperty(key, value string) error {
 		return checkServers(value)
 	case key == RegistryKey && slices.Contains(publicURLs(value), Hidden):
 		return fmt.Errorf("%s must list URLs such as %s; put a login into basic.auth.user.info", key, DefaultRegistry)
-	case key == ConnectKey && (len(publicURLs(value)) != 1 || publicURLs(value)[0] == Hidden):
-		return fmt.Errorf("%s must be one URL such as https://connect.example.com:8083", key)
+	case key == ConnectKey && (slices.Contains(publicURLs(value), Hidden) || len(publicURLs(value)) > 1):
+		return fmt.Errorf("%s must be one URL, such as %s; put a login into %s", key, DefaultConnect, connectPrefix+LoginKey)
 	case isPath && (damagedPath().MatchString(value) || strings.ContainsFunc(value, unicode.IsControl)):
 		return fmt.Errorf(`%s: write the path with / or \\, because a single \ is an escape`, key)
 	case key == "sasl.username" || key == "sasl.password" || key == "sasl.mechanisms" || key == "ssl.ca.location":

@@ -16,6 +16,7 @@ import (
 const (
 	DefaultServers  = "localhost:9092"
 	DefaultRegistry = "http://localhost:8081"
+	DefaultConnect  = "http://127.0.0.1:8083"
 )
 
 // Cluster is what a command connects to. Its Name is "" if it uses no profile.
@@ -27,6 +28,8 @@ type Cluster struct {
 	GuessedRegistry bool
 	// ExpectsRegistry is set if the registry is guessed, but the properties have a login or certificates for one.
 	ExpectsRegistry bool
+	// namedWithLogin has the keys of the services whose URLs come from the profile, or from the same command line as Kafka's login.
+	namedWithLogin map[string]bool
 }
 
 // IsLocal reports whether one of the addresses is that of barnabas dev.
@@ -58,8 +61,8 @@ func Chosen(flag string) (name, source string, err error) {
 }
 
 // Resolve combines the chosen profile with the properties of a command line, which take
-// precedence. Brokers that are not the profile's get nothing of it, and another registry gets none
-// of its registry's keys.
+// precedence. Brokers that are not the profile's get nothing of it, and another registry or worker gets
+// none of its logins.
 func Resolve(flag string, overrides map[string]string) (*Cluster, error) {
 	name, source, err := Chosen(flag)
 	if err != nil {
@@ -109,16 +112,27 @@ func (c *Cluster) override(overrides map[string]string) error {
 	if endpoint, ok := overrides[TokenEndpointKey]; ok && c.Name != "" && endpoint != c.Properties[TokenEndpointKey] {
 		return fmt.Errorf("the credentials of the profile %s go to no other %s than its own", c.Name, TokenEndpointKey)
 	}
-	if registry, ok := overrides[RegistryKey]; ok {
-		urls := publicURLs(registry)
-		if len(urls) == 0 || !isSubset(urls, publicURLs(c.Properties[RegistryKey])) {
-			c.Properties = c.ClientProperties()
-		} else if !strings.Contains(registry, "@") {
-			delete(overrides, RegistryKey) // the profile's URL may hold the login
-		}
-	}
+	c.namedWithLogin = map[string]bool{}
+	c.overrideService(overrides, RegistryKey, isRegistryKey)
+	c.overrideService(overrides, ConnectKey, isConnectKey)
 	maps.Copy(c.Properties, overrides)
 	return nil
+}
+
+// overrideService drops the profile's keys of a service if the command line names another URL for it.
+func (c *Cluster) overrideService(overrides map[string]string, urlKey string, isOwnKey func(string) bool) {
+	c.namedWithLogin[urlKey] = c.Properties[urlKey] != ""
+	given, ok := overrides[urlKey]
+	if !ok {
+		return
+	}
+	urls := publicURLs(given)
+	if len(urls) == 0 || !isSubset(urls, publicURLs(c.Properties[urlKey])) {
+		maps.DeleteFunc(c.Properties, func(key, _ string) bool { return isOwnKey(key) })
+		c.namedWithLogin[urlKey] = overrides[jaasKey] != ""
+	} else if !strings.Contains(given, "@") {
+		delete(overrides, urlKey) // the profile's URL may hold the login
+	}
 }
 
 func isSubset(some, all []string) bool {

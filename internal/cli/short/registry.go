@@ -50,7 +50,7 @@ func (c *Call) RegistryConfig() (registryclient.Config, error) {
 		err := WithExit(ExitUsage, fmt.Errorf("%w for %s", ErrNoRegistry, cluster))
 		return registryclient.Config{}, tool.WithHint(err, "Add --registry URL, or set %s in a profile.", profile.RegistryKey)
 	}
-	config, err := registryclient.ReadConfig(func(key string) string { return cluster.Properties[key] })
+	config, err := cluster.RegistryConfig()
 	return config, WithExit(ExitUsage, err)
 }
 
@@ -131,5 +131,6 @@ func withLoginHint(err error) error {
 	if !isRefusal || refusal.Status != http.StatusUnauthorized {
 		return err
 	}
-	return tool.WithHint(err, "The registry's login is basic.auth.user.info=USER:PASSWORD, in the profile or with -X.")
+	return tool.WithHint(err, "A registry that the profile names gets Kafka's user and password, over HTTPS or on this machine. "+
+		"Any other login is basic.auth.user.info=USER:PASSWORD, in the profile or with -X.")
 }

@@ -11,21 +11,21 @@ import (
 
 // openSourceRegistry returns a client of the registry that a URL or a profile names. It gets no login of the target's.
 func openSourceRegistry(source string) (*registryclient.Client, error) {
-	properties := map[string]string{profile.RegistryKey: source}
+	cluster := &profile.Cluster{Properties: map[string]string{profile.RegistryKey: source}}
 	if strings.TrimSpace(source) == "" {
 		return nil, errors.New("it is empty")
 	}
 	if !strings.Contains(source, "://") {
-		cluster, err := profile.Resolve(source, map[string]string{})
+		named, err := profile.Resolve(source, map[string]string{})
 		if err != nil {
 			return nil, err
 		}
-		properties = cluster.Properties
+		cluster = named
 	}
-	if properties[profile.RegistryKey] == "" {
+	if cluster.Properties[profile.RegistryKey] == "" {
 		return nil, fmt.Errorf("the profile %s has no %s", source, profile.RegistryKey)
 	}
-	config, err := registryclient.ReadConfig(func(key string) string { return properties[key] })
+	config, err := cluster.RegistryConfig()
 	if err != nil {
 		return nil, err
 	}

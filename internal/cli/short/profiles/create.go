@@ -13,10 +13,7 @@ import (
 	"barnabas/internal/security/credentials/jaas"
 )
 
-const (
-	defaultMechanism = "SCRAM-SHA-512"
-	userInfoKey      = "basic.auth.user.info"
-)
+const defaultMechanism = "SCRAM-SHA-512"
 
 // mechanisms returns those of SASL that take a user and a password.
 func mechanisms() []string { return []string{defaultMechanism, "SCRAM-SHA-256", "PLAIN"} }
@@ -38,7 +35,7 @@ func createCommand() short.Command {
 			{Name: "connect", Value: "URL", Help: "A Connect worker."},
 			{Name: "tls", Help: "Connect to the brokers with TLS."},
 			{Name: "ca", Value: "FILE", Kind: short.File, Help: "The certificates to trust, for the brokers, the registry and Connect. Implies --tls."},
-			{Name: "user", Value: "NAME", Help: "The user for SASL, and for a registry and Connect with HTTPS. The password is asked for, or read from standard input. " +
+			{Name: "user", Value: "NAME", Help: "The user for SASL, and for the registry and Connect over HTTPS or on this machine. The password is asked for, or read from standard input. " +
 				"Without brokers, the addresses and certificates are those of the chosen profile."},
 			{Name: "password", Value: "PASSWORD", Help: "The password. Other users of the machine can see a command line."},
 			{Name: "mechanism", Value: "NAME", Choices: mechanisms(), Help: "The SASL mechanism of --user; the default is the first."},
@@ -144,16 +141,6 @@ func addSecurity(c *short.Call, props map[string]string) error {
 	return nil
 }
 
-func hasRegistryLogin(props map[string]string) bool {
-	for key := range props {
-		isLogin := strings.HasSuffix(key, userInfoKey) || strings.Contains(key, "bearer.auth.")
-		if isLogin && !strings.HasPrefix(key, "connect.") {
-			return true
-		}
-	}
-	return false
-}
-
 func addLogin(c *short.Call, props map[string]string) (err error) {
 	password := c.Get("password")
 	if password == "" {
@@ -164,16 +151,12 @@ func addLogin(c *short.Call, props map[string]string) (err error) {
 	}
 	mechanism := cmp.Or(c.Get("mechanism"), strings.TrimSpace(props["sasl.mechanism"]), defaultMechanism)
 	// A copied file may have one login for the brokers and the services. The new user must not keep any part of it.
-	if replaced := (&profile.Profile{Properties: props}).Login(); replaced != "" {
+	if replaced := profile.KafkaLogin(props); replaced != "" {
 		for key, value := range props {
-			if strings.HasSuffix(key, userInfoKey) && value == replaced {
+			if strings.HasSuffix(key, profile.LoginKey) && value == replaced {
 				props[key] = c.Get("user") + ":" + password
 			}
 		}
-	}
-	// A registry without TLS would show the password to the network.
-	if registry := props[profile.RegistryKey]; strings.HasPrefix(registry, "https:") && !strings.Contains(registry, "@") && !hasRegistryLogin(props) {
-		props[userInfoKey] = c.Get("user") + ":" + password
 	}
 	setLogin(props, mechanism, c.Get("user"), password)
 	return nil

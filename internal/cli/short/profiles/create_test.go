@@ -1,6 +1,7 @@
 package profiles
 
 import (
+	"encoding/base64"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -28,28 +29,30 @@ connect.url=https://c
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	const trust = "ssl.truststore.certificates:authority]"
 	for _, step := range []struct{ line, connect string }{
-		{"admin --use -X ssl.keystore.key=hunter2 --command-config " + file, "https://c map[basic.auth.user.info:admin:hunter2 " + trust},
-		{"copied --user shop --command-config " + file, "https://c map[basic.auth.user.info:shop:own " + trust},
-		{"chosen --user shop", "https://c map[basic.auth.user.info:shop:own " + trust},
-		{"plain --user shop --connect http://c", "http://c map[]"},
-		{"apart --user shop -X connect.basic.auth.user.info=a:b -X connect.ssl.truststore.type=PEM", "https://c map[basic.auth.user.info:a:b ssl.truststore.type:PEM]"},
+		{"admin --use -X ssl.keystore.key=hunter2 --command-config " + file, "map[basic.auth.user.info:admin:hunter2 url:https://c]"},
+		{"copied --user shop --command-config " + file, "map[basic.auth.user.info:shop:own url:https://c]"},
+		{"chosen --user shop", "map[basic.auth.user.info:shop:own url:https://c]"},
+		{"plain --user shop --connect http://c", "map[url:http://c]"},
+		{"apart --user shop -X connect.basic.auth.user.info=a:b -X connect.ssl.truststore.type=PEM", "map[basic.auth.user.info:a:b ssl.truststore.type:PEM url:https://c]"},
 	} {
 		var out strings.Builder
 		words := strings.Fields("create " + step.line)
 		if exit := short.Run(Command(), words, tool.IO{Context: t.Context(), Stdin: strings.NewReader("own\n"), Stdout: &out, Stderr: &out}); exit != 0 {
 			t.Fatalf("%s: exit %d\n%s", step.line, exit, &out)
 		}
-		p, err := profile.Load(words[1])
+		p, err := profile.Resolve(words[1], nil)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if url, properties := p.Connect(); fmt.Sprint(url, " ", properties) != step.connect || p.ClientProperties()[profile.ConnectKey] != "" {
-			t.Errorf("%s: Connect has %s %v, want %s", step.line, url, properties, step.connect)
+		if properties := p.ConnectProperties(); fmt.Sprint(properties) != step.connect || p.ClientProperties()[profile.ConnectKey] != "" {
+			t.Errorf("%s: Connect has %v, want %s", step.line, properties, step.connect)
 		}
-		registryLogin := p.Properties[userInfoKey] + p.Properties["schema.registry."+userInfoKey]
-		if registryLogin != p.Login() || p.Properties[profile.RegistryKey] != "https://r" || p.Properties["sasl.mechanism"] != "SCRAM-SHA-256" {
+		registry, err := p.RegistryConfig()
+		if err != nil || registry.Authorization != "Basic "+base64.StdEncoding.EncodeToString([]byte(profile.KafkaLogin(p.Properties))) {
+			t.Errorf("%s: the registry gets %q, %v", step.line, registry.Authorization, err)
+		}
+		if p.Properties[profile.RegistryKey] != "https://r" || p.Properties["sasl.mechanism"] != "SCRAM-SHA-256" || p.Properties["ssl.truststore.certificates"] != "authority" {
 			t.Errorf("%s: %v", step.line, p.Properties)
 		}
 		if p.Name != "admin" && strings.Contains(fmt.Sprint(p.Properties), "hunter2") {

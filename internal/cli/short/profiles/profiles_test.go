@@ -34,8 +34,8 @@ func TestTheLifeOfAProfile(t *testing.T) {
 	if module, err := jaas.Parse(p.Properties["sasl.jaas.config"]); err != nil || module.Options["password"] != password || module.Kind() != "SCRAM" {
 		t.Errorf("%+v, %v", module, err)
 	}
-	expect("create other -b a --user bob --registry https://r", 0, "Created")
-	expect("show other", 0, "basic.auth.user.info (hidden) bootstrap.servers a:9092")
+	expect("create other -b a --user bob --registry https://r --connect https://c", 0, "Created")
+	expect("show other", 0, "bootstrap.servers a:9092 connect.url https://c")
 	expect("delete other --yes", 0, "Deleted")
 	expect("create prod -b b:1", short.ExitConflict, "exists already")
 	expect("list", 0, "prod * a:1 https://r")

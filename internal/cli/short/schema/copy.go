@@ -68,17 +68,17 @@ func sourceRegistry(c *short.Call) (*registryclient.Client, error) {
 	if c.Has("from") {
 		properties[profile.RegistryKey] = c.Get("from")
 	}
+	cluster := &profile.Cluster{Properties: properties}
 	if name := c.Get("from-profile"); name != "" {
-		cluster, err := profile.Resolve(name, properties)
+		cluster, err = profile.Resolve(name, properties)
 		if err != nil {
 			return nil, short.WithExit(short.ExitUsage, err)
 		}
 		if cluster.GuessedRegistry {
 			return nil, short.Usagef("the profile %s has no %s", name, profile.RegistryKey)
 		}
-		properties = cluster.Properties
 	}
-	config, err := registryclient.ReadConfig(func(key string) string { return properties[key] })
+	config, err := cluster.RegistryConfig()
 	if err != nil {
 		return nil, short.Usagef("the source (--from, --from-profile or --from-config): %w", err)
 	}

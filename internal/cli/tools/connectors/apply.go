@@ -3,12 +3,12 @@ package connectors
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"net/url"
 	"slices"
 
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/worker/connectorconfig"
 )
 
@@ -20,6 +20,9 @@ func (c *call) apply(files []string) error {
 		all[i], err = connectorconfig.ReadFile(file)
 		if err != nil {
 			return err
+		}
+		if c.set.Has("owner") {
+			all[i].Config[confine.OwnerKey] = c.set.Get("owner")
 		}
 		if j := slices.IndexFunc(all[:i], func(other connectorconfig.Connector) bool { return other.Name == all[i].Name }); j >= 0 {
 			return fmt.Errorf("%s and %s both describe the connector %q", files[j], file, all[i].Name)
@@ -83,7 +86,7 @@ func (c *call) store(connector connectorconfig.Connector) (outcome string, err e
 		return "was created", c.do("POST", "/connectors", connector, nil)
 	case err != nil:
 		return "", err
-	case maps.Equal(stored, connector.Config):
+	case isUnchanged(stored, connector.Config):
 		return "is unchanged", nil
 	}
 	return "was updated", c.do("PUT", path, connector.Config, nil)

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"time"
 
-	"barnabas/internal/base/properties"
 	"barnabas/internal/base/retry"
+	"barnabas/internal/cli/profile"
 	"barnabas/internal/connect/worker/rest"
 	"barnabas/internal/httpd"
 )
@@ -31,52 +31,8 @@ type client struct {
 	ctx  context.Context
 	http *http.Client
 	base *url.URL
-}
-
-func parseURL(address string) (*url.URL, error) {
-	if !strings.Contains(address, "://") {
-		address = "http://" + address
-	}
-	base, err := url.Parse(strings.TrimRight(address, "/"))
-	if err != nil || base.Host == "" || (base.Scheme != "http" && base.Scheme != "https") || base.RawQuery != "" || base.Fragment != "" {
-		return nil, errors.New("--url must be http://HOST:PORT or https://HOST:PORT")
-	}
-	return base, nil
-}
-
-func newClient(ctx context.Context, address, configFile string) (*client, error) {
-	base, err := parseURL(address)
-	if err != nil {
-		return nil, err
-	}
-	var list []properties.Property
-	if configFile != "" {
-		list, err = properties.Read(configFile)
-		if err != nil {
-			return nil, fmt.Errorf("--command-config must be a file with a login, or with the ssl.* keys for https: %w", err)
-		}
-	}
-	values := properties.Map(list)
-	hasLogin := strings.Contains(values["basic.auth.user.info"], ":")
-	// A file with ssl.* keys shows that its password is not meant to be sent in the clear.
-	if configFile != "" && base.Scheme != "https" && (!hasLogin || len(values) > 1) {
-		return nil, errors.New("--command-config needs an https --url, unless it has only basic.auth.user.info")
-	}
-	return newClientWith(ctx, base, values)
-}
-
-// newClientWith returns a client with the login and the ssl.* keys of values.
-func newClientWith(ctx context.Context, base *url.URL, values map[string]string) (_ *client, err error) {
-	if user, password, hasLogin := strings.Cut(values["basic.auth.user.info"], ":"); hasLogin {
-		base.User = url.UserPassword(user, password)
-	}
-	c := &client{ctx: ctx, base: base}
-	c.http, err = rest.NewClient(values)
-	if err != nil {
-		return nil, err
-	}
-	c.http.Timeout = requestTimeout
-	return c, nil
+	// token is sent in place of a password, unless it is empty.
+	token string
 }
 
 func connectorPath(name string) string { return "/connectors/" + url.PathEscape(name) }
@@ -111,6 +67,9 @@ func (c *client) send(method, path string, body []byte, result any) error {
 		return err
 	}
 	request.Header.Set("Content-Type", rest.ContentType)
+	if c.token != "" {
+		request.Header.Set("Authorization", "Bearer "+c.token)
+	}
 	response, err := c.http.Do(request)
 	if wrapped, ok := errors.AsType[*url.Error](err); ok {
 		return fmt.Errorf("no response from a worker at %s (--url): %w", c.base.Redacted(), wrapped.Err)
@@ -126,6 +85,9 @@ func (c *client) send(method, path string, body []byte, result any) error {
 	switch {
 	case response.StatusCode < 300 && (result == nil || json.Unmarshal(text, result) == nil):
 		return nil
+	case response.StatusCode == http.StatusUnauthorized && c.base.User == nil && c.token == "":
+		return httpd.Errorf(http.StatusUnauthorized, "The worker at %s needs a login. The %s of a profile gets Kafka's user and password, over HTTPS or on this machine. "+
+			"Any other login is connect.%s=USER:PASSWORD in the profile, or a file of --command-config.", c.base, profile.ConnectKey, profile.LoginKey)
 	case response.StatusCode >= 400 && json.Unmarshal(text, &failure) == nil && failure.Message != "":
 		return &failure
 	}

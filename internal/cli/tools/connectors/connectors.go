@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"barnabas/internal/cli/options"
+	"barnabas/internal/cli/profile"
 	"barnabas/internal/cli/tool"
 )
 
@@ -30,10 +31,11 @@ Manages the connectors of a Kafka Connect worker or group.
 // Options returns the command's flags.
 func Options() *options.Set {
 	set := options.New(
-		options.Option{Name: "url", Argument: options.Required, Value: "url", Default: "http://127.0.0.1:8083", Help: "The REST API of any worker of the group."},
+		options.Option{Name: "url", Argument: options.Required, Value: "url", Default: profile.DefaultConnect, Help: "The REST API of any worker of the group. The connect.url of a profile replaces the default."},
+		options.Option{Name: "profile", Argument: options.Required, Value: "name", Help: "The profile with the worker and the login. Overrides BARNABAS_PROFILE and the current profile."},
 		options.Option{Name: "command-config", Argument: options.Required, Value: "file", Help: "A properties file with basic.auth.user.info=USER:PASSWORD, and the ssl.* keys for an https URL."},
-		options.Option{Name: "profile", Argument: options.Required, Value: "name", Help: "A profile with connect.url, in place of --url and --command-config. (default: the chosen one)"},
 		options.Option{Name: "dry-run", Help: "With apply: only validate."},
+		options.Option{Name: "owner", Argument: options.Required, Value: "user", Help: "With apply, for administrators: the owner of the connectors. An empty value removes it."},
 		options.Option{Name: "only-failed", Help: "With restart: restart only what has failed."},
 		options.Option{Name: "task", Argument: options.Required, Value: "number", Help: "With restart: restart only this task."},
 		options.Option{Name: "reset", Help: "With offsets: delete all offsets."},
@@ -59,7 +61,7 @@ func commands() []command {
 	return []command{
 		{"list", "", 0, 0, []string{"o"}, (*call).list},
 		{"describe", "one NAME", 1, 1, []string{"o"}, (*call).describe},
-		{"apply", "one or more FILEs", 1, -1, []string{"dry-run"}, (*call).apply},
+		{"apply", "one or more FILEs", 1, -1, []string{"dry-run", "owner"}, (*call).apply},
 		{"pause", "one or more NAMEs", 1, -1, nil, forEach("PUT", "/pause", "Paused")},
 		{"stop", "one or more NAMEs", 1, -1, nil, forEach("PUT", "/stop", "Stopped")},
 		{"resume", "one or more NAMEs", 1, -1, nil, forEach("PUT", "/resume", "Resumed")},
@@ -118,7 +120,7 @@ func run(set *options.Set, o tool.IO) (err error) {
 		return fmt.Errorf("%s takes %s", cmd.name, cmd.argument)
 	}
 	for _, flag := range set.Given() {
-		if flag != "url" && flag != "command-config" && flag != "profile" && !slices.Contains(cmd.flags, flag) {
+		if flag != "url" && flag != "profile" && flag != "command-config" && !slices.Contains(cmd.flags, flag) {
 			return fmt.Errorf("%s has no option %s", cmd.name, options.Option{Name: flag}.Dashed())
 		}
 	}
@@ -127,7 +129,7 @@ func run(set *options.Set, o tool.IO) (err error) {
 	if err != nil {
 		return err
 	}
-	c.client, err = chosenClient(o.Context, set)
+	c.client, err = c.openClient()
 	if err != nil {
 		return err
 	}

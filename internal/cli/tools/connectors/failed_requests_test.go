@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"barnabas/internal/base/testwait"
+	"barnabas/internal/cli/profile"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tooltest/requestfault"
 )
@@ -102,7 +103,7 @@ func (r faultRow) prepare(s shell, name string) requestfault.Run {
 
 // describeSource returns the states of a file source and its tasks, its topic and its positions.
 func (s shell) describeSource(name string) (string, error) {
-	c, err := newClient(s.Context(), s.url, "")
+	c, err := clientOfCluster(s.Context(), &profile.Cluster{Properties: map[string]string{profile.ConnectKey: s.url}})
 	if err != nil {
 		return "", err
 	}

@@ -13,6 +13,7 @@ import (
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/textfile"
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/worker/herder"
 	"barnabas/internal/connect/worker/task"
 )
@@ -69,7 +70,7 @@ func (c *call) list([]string) error {
 	if c.asJSON {
 		return c.printJSON(all)
 	}
-	c.printTable(rows)
+	c.printTable(withOwners(rows, all))
 	return nil
 }
 
@@ -114,7 +115,11 @@ func (c *call) describe(names []string) error {
 	if c.asJSON {
 		return c.printJSON(d)
 	}
-	c.printTable([][]string{{"Name:", d.Info.Name}, {"Type:", d.Info.Type}, {"Topics:", strings.Join(d.Topics, ", ")}})
+	head := [][]string{{"Name:", d.Info.Name}, {"Type:", d.Info.Type}}
+	if owner := confine.OwnerOf(d.Info.Config); owner != "" {
+		head = append(head, []string{"Owner:", owner})
+	}
+	c.printTable(append(head, []string{"Topics:", strings.Join(d.Topics, ", ")}))
 	if d.Status != nil {
 		c.printStates(d.Status)
 	}

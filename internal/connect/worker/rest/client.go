@@ -19,6 +19,21 @@ const HostCheckKey = "ssl.endpoint.identification.algorithm"
 // NewClient returns a client for requests to workers, with the key store and trust store of the ssl.*
 // properties. It uses no proxy and follows no redirect.
 func NewClient(ssl map[string]string) (*http.Client, error) {
+	c, err := ReadClientTLS(ssl)
+	if err != nil {
+		return nil, err
+	}
+	return NewClientWithTLS(c), nil
+}
+
+// NewClientWithTLS is NewClient for a caller that changes the result of ReadClientTLS.
+func NewClientWithTLS(c *tls.Config) *http.Client {
+	// No connection is kept: requests are rare, and one that fails on a stale connection could not be repeated safely.
+	return httpclient.New(httpclient.Options{ConnectTimeout: 10 * time.Second, HandshakeTimeout: 10 * time.Second, TLS: c})
+}
+
+// ReadClientTLS returns the TLS settings of NewClient.
+func ReadClientTLS(ssl map[string]string) (*tls.Config, error) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
 	text := func(name string) string { return strings.TrimSpace(ssl[name]) }
 	if path := text("ssl.keystore.location"); path != "" {
@@ -55,6 +70,5 @@ func NewClient(ssl map[string]string) (*http.Client, error) {
 			return err
 		}
 	}
-	// No connection is kept: requests are rare, and one that fails on a stale connection could not be repeated safely.
-	return httpclient.New(httpclient.Options{ConnectTimeout: 10 * time.Second, HandshakeTimeout: 10 * time.Second, TLS: c}), nil
+	return c, nil
 }
