@@ -41,7 +41,7 @@ func deleteCommand() short.Command {
 		Name:     "delete",
 		Aliases:  []string{"rm"},
 		About:    "delete the credentials of users",
-		Help:     "Barnabas closes their connections and removes their delegation tokens. Their ACLs are kept. If one of the users does not exist, none is deleted.",
+		Help:     "Barnabas closes their connections and removes their delegation tokens. Their ACLs are kept. Their connectors stop, and are named first if the profile has a connect.url. If one of the users does not exist, none is deleted.",
 		Examples: []string{"barnabas user delete alice"},
 		Args:     []short.Arg{{Name: "USER", Many: true}},
 		Options:  []short.Option{{Name: "if-exists", Help: "A user that does not exist is no error."}},
@@ -130,6 +130,7 @@ func remove(c *short.Call) error {
 		details = append(details, u.Name+" ("+mechanismsOf(u.Credentials)+")")
 	}
 	if len(users) > 0 {
+		details = append(details, describeConnectors(c, users)...)
 		if err := c.Confirm("delete "+phrase.Counted(len(users), "user"), details...); err != nil {
 			return err
 		}
