@@ -10,6 +10,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/base/java/javaregex"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/connectors/cdc"
 	"barnabas/internal/connect/drivers/dbconn"
 )
@@ -47,6 +48,12 @@ func (c *connector) ExactlyOnce() bool { return c.snapshotMode != "always" }
 
 // RereadsAfterRestart lets the worker drop unsent records when its session has expired.
 func (*connector) RereadsAfterRestart() {}
+
+// Confine implements confine.Plugin.
+func (c *connector) Confine(limits *confine.Limits) {
+	c.Limits = limits
+	c.database.Limits = limits
+}
 
 // Define implements connect.Configurable.
 func (c *connector) Define(k *connect.Keys) {
@@ -103,9 +110,9 @@ func (c *connector) defineConnection(k *connect.Keys) {
 	k.String(&d.Database, "database.dbname", "", "The database to capture.").Required()
 	sslmode := k.String(&mode, "database.sslmode", "prefer", "Whether TLS is used and what is verified.").OneOf("disable", "allow", "prefer", "require", "verify-ca", "verify-full")
 	alsoForDriver(k, sslmode, "sslmode")
-	alsoForDriver(k, k.String(&d.TLS.RootFile, "database.sslrootcert", "", "File with the trusted certificates."), "sslrootcert")
-	alsoForDriver(k, k.String(&d.TLS.CertFile, "database.sslcert", "", "File with the client's certificate."), "sslcert")
-	alsoForDriver(k, k.String(&d.TLS.KeyFile, "database.sslkey", "", "File with the client's key."), "sslkey")
+	alsoForDriver(k, d.Limits.DefinePath(k, &d.TLS.RootFile, "database.sslrootcert", "File with the trusted certificates."), "sslrootcert")
+	alsoForDriver(k, d.Limits.DefinePath(k, &d.TLS.CertFile, "database.sslcert", "File with the client's certificate."), "sslcert")
+	alsoForDriver(k, d.Limits.DefinePath(k, &d.TLS.KeyFile, "database.sslkey", "File with the client's key."), "sslkey")
 	alsoForDriver(k, k.Password(&d.TLS.KeyPassword, "database.sslpassword", "Password of the client's key."), "sslpassword")
 	driverMode := defineDriverTLS(k)
 	k.String(&c.initialStatements, "database.initial.statements", "", "Statements to run on each connection other than the replication connection.")
