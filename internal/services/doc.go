@@ -6,6 +6,6 @@
 //	backupservice  the continuous backup, and the follower of a standby
 //	console        the web console's server; its application is built from the directory web
 //
-// Package logincheck checks users' credentials for the proxy and the console. The Helm chart runs
+// Package access gives them, and Connect, Kafka's logins and rights. The Helm chart runs
 // updater and secretkeeper, which reach Kubernetes through kubeapi.
 package services

@@ -118,3 +118,13 @@ test('the partitions are sorted in the browser', async ({ page }) => {
   await sortBy('Records', 'descending');
   await expect(names).toHaveText(ascending);
 });
+
+test('a change to the topic of a service says what it holds', async ({ page }) => {
+  const dialog = page.getByRole('dialog');
+  await page.goto('/topics/_schemas');
+  for (const name of ['Delete topic', 'Delete records', 'Produce']) {
+    await page.getByRole('button', { name }).first().click();
+    await expect(dialog).toContainText('_schemas holds all schemas of the schema registry');
+    await dialog.getByRole('button', { name: 'Cancel' }).click();
+  }
+});

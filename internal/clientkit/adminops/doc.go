@@ -7,6 +7,7 @@
 //	selection.go     the partitions of an offset reset
 //	hanging.go       transactions that no coordinator knows
 //	topics.go        internal topics; waiting until the brokers show a change
+//	service_topics.go  what the topics of services hold
 //	replicas.go      the replication factor of a service's topics
 //	acl_names.go     the ACL operations of resources and roles
 //	acl_checks.go    new ACLs and user names that can never match

@@ -23,6 +23,8 @@ type cluster struct {
 	own      *backend.Session
 	sessions *sessions
 	provider *openid.Provider // nil without OpenID Connect
+	// basic is the zero value, to which all paths are open, unless the method is BASIC.
+	basic httpd.Authentication
 }
 
 // openCluster does not wait for the cluster.
@@ -61,15 +63,34 @@ func (c *cluster) close() error {
 	return c.own.Close()
 }
 
-// logFor returns the log for what a user does. X-Forwarded-For is only what the client or the proxy
-// claims, so it is logged beside the peer's address.
+// logFor returns the log for what a user does.
 func (c *cluster) logFor(r *httpd.Request, user identity) *slog.Logger {
 	log := user.describe(c.config.log).With("client", r.RemoteAddr)
-	if forwarded := strings.Join(r.Header.Values("X-Forwarded-For"), ", "); forwarded != "" && c.public.origin != "" {
-		const maxBytes = 200 // proxies append, so the end is what they wrote
-		log = log.With("forwarded_for", forwarded[max(0, len(forwarded)-maxBytes):])
+	if forwarded := c.forwardedFor(r); forwarded != "" {
+		log = log.With("forwarded_for", forwarded)
 	}
 	return log
+}
+
+// forwardedFor returns X-Forwarded-For if the console has a proxy. It is only what the client or the proxy
+// claims, so it is logged beside the peer's address.
+func (c *cluster) forwardedFor(r *httpd.Request) string {
+	if c.public.origin == "" {
+		return ""
+	}
+	const maxBytes = 200 // proxies append, so the end is what they wrote
+	forwarded := strings.Join(r.Header.Values("X-Forwarded-For"), ", ")
+	return forwarded[max(0, len(forwarded)-maxBytes):]
+}
+
+// describeChange fills in the line of a change. A query holds only names and numbers.
+func (c *cluster) describeChange(r *httpd.Request) {
+	r.SetDetail("cluster", c.config.name)
+	r.SetDetail("forwarded_for", c.forwardedFor(r))
+	r.SetDetail("query", r.URL.RawQuery)
+	if topic := r.PathValue("topic"); topic != "" {
+		r.Resource = "TOPIC:" + topic
+	}
 }
 
 // cookie returns a cookie that scripts cannot read, and that the browser sends only to this cluster.
@@ -94,15 +115,16 @@ func cookieValue(r *httpd.Request, name string) string {
 
 // serve runs a handler in the session of its user.
 func (c *cluster) serve(route backend.Route, r *httpd.Request) (result any, err error) {
+	if route.Changes() {
+		c.describeChange(r)
+	}
 	session := c.own
-	var user identity
 	if c.sessions != nil {
 		found, err := c.sessions.find(r)
 		if err != nil {
 			return nil, err
 		}
 		session = found.session
-		user = found.login
 	}
 	if route.Changes() && session.ReadOnly {
 		return nil, httpd.Errorf(403, "The console is in read-only mode.")
@@ -116,13 +138,8 @@ func (c *cluster) serve(route backend.Route, r *httpd.Request) (result any, err 
 	if !route.Changes() {
 		defer context.AfterFunc(r.Stopping(), cancel)()
 	}
-	if !route.Streams {
-		var stop context.CancelFunc
-		ctx, stop = context.WithTimeout(ctx, backend.Timeout)
-		defer stop()
-	} else if c.sessions != nil {
-		c.sessions.watch(ctx, keyOf(r))
-	}
+	ctx, stop := c.limit(ctx, route, r)
+	defer stop()
 	original := r.Request
 	r.Request = original.WithContext(ctx)
 	result, err = route.Handle(&backend.Request{Request: r, Session: session})
@@ -130,13 +147,21 @@ func (c *cluster) serve(route backend.Route, r *httpd.Request) (result any, err 
 	if errors.Is(err, context.Canceled) && original.Context().Err() == nil {
 		err = httpd.Errorf(503, "The session has ended, or the console is stopping.")
 	}
-	err = backend.HTTPError(err)
 	if route.Changes() {
 		session.DropCache()
-		if c.config.method == methodBasic {
-			user.User, _, _ = r.BasicAuth()
-		}
-		c.logFor(r, user).Info("change requested", "method", r.Method, "url", r.URL.RequestURI(), "succeeded", err == nil)
 	}
-	return result, err
+	return result, backend.HTTPError(err)
+}
+
+// limit ends a request after backend.Timeout, and a stream when its user is no longer accepted.
+func (c *cluster) limit(ctx context.Context, route backend.Route, r *httpd.Request) (limited context.Context, stop func()) {
+	switch {
+	case !route.Streams:
+		return context.WithTimeout(ctx, backend.Timeout)
+	case !c.basic.IsOpen(r.URL):
+		return c.basic.Users.Watch(ctx, r.Request)
+	case c.sessions != nil:
+		c.sessions.watch(ctx, keyOf(r), route)
+	}
+	return ctx, func() {}
 }

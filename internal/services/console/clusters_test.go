@@ -115,7 +115,7 @@ func TestARequestActsOnlyOnTheClusterInItsPath(t *testing.T) {
 			t.Errorf("the session below %q is %+v", path, got)
 		}
 	}
-	for _, line := range []string{`"change requested" cluster=test .*url=/api/topics succeeded=true`, `level=WARN .*fetch.max.byts.* cluster=test`} {
+	for _, line := range []string{`"request":"CreateTopic","resource":"TOPIC:[^"]*","details":{"cluster":"test"}}`, `level=WARN .*fetch.max.byts.* cluster=test`} {
 		testwait.Until(t, "the log line "+line, func() bool { return regexp.MustCompile(line).MatchString(c.Log()) })
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"barnabas/internal/formats/registryclient"
 	"barnabas/internal/httpd"
 	"barnabas/internal/security/credentials/props"
+	"barnabas/internal/services/access"
 	"barnabas/internal/services/console/backend"
 )
 
@@ -29,7 +30,7 @@ const tokenMechanism = "OAUTHBEARER"
 const (
 	methodNone  = "NONE"
 	methodBasic = "BASIC"
-	methodKafka = "KAFKA"
+	methodKafka = access.Method
 	methodOIDC  = "OIDC"
 )
 
@@ -52,13 +53,14 @@ type clusterConfig struct {
 // signInConfig is the configuration of a cluster whose users sign in.
 type signInConfig struct {
 	mechanism string // empty without sign-in
+	claim     string // of a token, with the name of its user
 	sessionLimits
 }
 
 type sessionLimits struct {
 	limit int
-	// idle and lifetime end a session. recheck is how long a successful login is trusted.
-	idle, lifetime, recheck time.Duration
+	// idle and lifetime end a session.
+	idle, lifetime time.Duration
 }
 
 // sharedConfig holds the keys that are set once and apply to each cluster.
@@ -117,7 +119,6 @@ func readShared(s *httpd.Settings, public publicURL, log *slog.Logger) sharedCon
 				limit:    int(s.Int("sessions.max", 256, 1, 1<<16)),
 				idle:     s.Millis("session.idle.ms", 30*time.Minute),
 				lifetime: s.Millis("session.lifetime.ms", 12*time.Hour),
-				recheck:  s.Millis("authentication.cache.ms", time.Minute),
 			}
 		}),
 	}
@@ -241,11 +242,11 @@ func (shared sharedConfig) readCluster(s *httpd.Settings, name, method string) c
 	switch method {
 	case methodOIDC:
 		requireOwnTokens(s, clients)
-		c.signIn = signInConfig{mechanism: tokenMechanism, sessionLimits: shared.sessions()}
+		c.signIn = signInConfig{mechanism: tokenMechanism, claim: access.ReadClaim(s), sessionLimits: shared.sessions()}
 		c.openID = readOpenID(s, c, shared.public)
 		return c
 	case methodKafka:
-		c.signIn = signInConfig{mechanism: readMechanism(s, clients, c.log), sessionLimits: shared.sessions()}
+		c.signIn = signInConfig{mechanism: readMechanism(s, clients, c.log), claim: access.ReadClaim(s), sessionLimits: shared.sessions()}
 	}
 	refuseOpenID(s)
 	return c

@@ -34,6 +34,9 @@ func Run(ctx context.Context, properties map[string]string, env httpd.Environmen
 		if err != nil {
 			return err
 		}
+		if config.method == methodBasic {
+			cl.basic = c.config.http.Authentication
+		}
 		c.clusters = append(c.clusters, cl)
 	}
 	listener := c.config.http
@@ -64,7 +67,7 @@ func (c *console) service() httpd.Service {
 		Routes:    append(assets.Routes(c.config.public.prefix), c.sessionRoutes()...)}
 	for _, route := range areaRoutes() {
 		service.Routes = append(service.Routes, httpd.Route{Method: route.Method, Path: route.Path, Summary: route.Summary, Params: route.Params,
-			Body: route.Body, Response: route.Response, Status: http.StatusOK,
+			Body: route.Body, Response: route.Response, Change: route.Change, Status: http.StatusOK,
 			Handle: c.inCluster(func(cl *cluster, r *httpd.Request) (any, error) { return cl.serve(route, r) })})
 	}
 	for i, route := range service.Routes {
@@ -120,7 +123,7 @@ func (c *console) checkBasic(r *httpd.Request, cl *cluster) error {
 	if a.Users == nil || a.IsOpen(r.URL) || (cl != nil && cl.config.method != methodBasic) {
 		return nil
 	}
-	if refusal := a.Users.Check(r.Request); refusal != nil {
+	if refusal := a.Users.Authenticate(r); refusal != nil {
 		r.SetHeader("WWW-Authenticate", httpd.Challenge)
 		return refusal
 	}

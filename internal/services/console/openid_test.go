@@ -143,7 +143,7 @@ func TestKafkasACLsDecideForUsersOfAProvider(t *testing.T) {
 			t.Errorf("%s as alice: %s", request, alice.Body)
 		}
 	}
-	testwait.Contains(t, alice.Log, `"change requested" cluster=prod user=alice subject=id-alice`)
+	testwait.Contains(t, alice.Log, `"principal":"User:id-alice","address":"127.0.0.1","request":"DeleteTopic","resource":"TOPIC:t","details":{"cluster":"prod","user":"alice"},"error":"403 `)
 	if status := root.At(c.browser("other").URL).Do("GET", "/api/topics", nil, nil); status != 401 {
 		t.Errorf("the other cluster after signing in to prod: status %d", status)
 	}

@@ -84,7 +84,7 @@ func TestTheConsoleWorksBelowAPathPrefix(t *testing.T) {
 					t.Errorf("Origin %s: status %d, want %d: %s", origin, response.StatusCode, want, body)
 				}
 			}
-			testwait.Contains(t, c.Log, "forwarded_for=127.0.0.1 method=POST url=/api/topics")
+			testwait.Contains(t, c.Log, `"forwarded_for":"127.0.0.1"`)
 			if c.Do("GET", "/api/topics/a%2Fb", nil, nil) != 404 || !strings.Contains(string(c.Body), "a/b") {
 				t.Errorf("an escaped slash: %s", c.Body)
 			}

@@ -6,21 +6,28 @@ import (
 	"crypto/sha256"
 	"errors"
 	"log/slog"
-	"maps"
 	"net"
+	"strconv"
 	"sync"
 	"time"
 
-	"barnabas/client"
-	"barnabas/internal/clientkit/cloudclient"
 	"barnabas/internal/httpd"
+	"barnabas/internal/services/access"
 	"barnabas/internal/services/console/backend"
 	"barnabas/internal/services/console/openid"
-	"barnabas/internal/services/logincheck"
 )
 
-// maxSessionsPerUser keeps one user from filling the table. The oldest session gives way.
-const maxSessionsPerUser = 8
+const (
+	// maxSessionsPerUser keeps one user from filling the table. The oldest session gives way.
+	maxSessionsPerUser = 8
+	// idleHeader has the milliseconds since the user's last action in the page that sends a request, which
+	// may be only a poll. A request without it is itself an action.
+	idleHeader = "Barnabas-Idle-Ms"
+	// streamCheckInterval is how often a stream looks at the state of its session.
+	streamCheckInterval = 500 * time.Millisecond
+	// grantWait is how long a request waits for Kafka to confirm a token that a provider has just issued.
+	grantWait = 2 * time.Second
+)
 
 // sessionKey is the hash of a cookie, so that the time of a lookup says nothing about cookies.
 type sessionKey [sha256.Size]byte
@@ -28,7 +35,18 @@ type sessionKey [sha256.Size]byte
 // identity is a user with the means to log in to Kafka.
 type identity struct {
 	backend.Login
-	grant *openid.Grant // nil without OpenID Connect
+	// grant is nil without OpenID Connect, and credentials are empty with it.
+	grant       *openid.Grant
+	credentials access.Credentials
+}
+
+// current returns the credentials with which the user would log in now.
+func (i identity) current(ctx context.Context) (access.Credentials, error) {
+	if i.grant == nil {
+		return i.credentials, nil
+	}
+	token, err := i.grant.Token(ctx)
+	return access.Credentials{Secret: token}, err
 }
 
 // describe adds the user to a log. A provider's names may not be unique, but its subjects are.
@@ -42,15 +60,16 @@ func (i identity) describe(log *slog.Logger) *slog.Logger {
 type signedIn struct {
 	session *backend.Session
 	login   identity
-	started time.Time
-	// guarded by sessions.mu
-	verified, lastUse time.Time
+	// principal is empty for a token that does not show its user.
+	principal string
+	started   time.Time
+	lastUse   time.Time // guarded by sessions.mu
 }
 
 // sessions holds the users who have signed in. Only credentials that a broker has accepted get in.
 type sessions struct {
 	config     clusterConfig
-	logins     logincheck.Checker
+	logins     *access.Logins
 	stop       context.CancelFunc
 	background sync.WaitGroup
 
@@ -60,12 +79,8 @@ type sessions struct {
 
 func newSessions(c clusterConfig) *sessions {
 	ctx, stop := context.WithCancel(context.Background())
-	ss := &sessions{config: c, stop: stop, byKey: map[sessionKey]*signedIn{}, logins: logincheck.Checker{
-		Slots:       make(chan struct{}, logincheck.MaxLogins),
-		Busy:        httpd.Errorf(503, "Too many sign-ins are in progress; try again."),
-		Unsupported: httpd.Errorf(502, "Kafka does not accept %s. Start the console with another sasl.mechanism.", c.signIn.mechanism),
-		Rejected:    httpd.Errorf(401, "Kafka has rejected the credentials."),
-	}}
+	brokers := access.Brokers{Connection: c.backend.Client, Mechanism: c.signIn.mechanism, Claim: c.signIn.claim}
+	ss := &sessions{config: c, stop: stop, byKey: map[sessionKey]*signedIn{}, logins: access.NewLogins(brokers.Check())}
 	ss.background.Go(func() { ss.expire(ctx) })
 	return ss
 }
@@ -83,80 +98,105 @@ func keyOf(r *httpd.Request) (key sessionKey) {
 	return key
 }
 
-// find returns the session of a request, or an error with status 401. The status is 503 while the
-// user's token has expired and its provider is unavailable.
-func (ss *sessions) find(r *httpd.Request) (*signedIn, error) {
-	return ss.use(r.Context(), keyOf(r))
+// lastAction returns when the user of a request last did something.
+func lastAction(r *httpd.Request) time.Time {
+	idleMs, err := strconv.ParseUint(r.Header.Get(idleHeader), 10, 40)
+	if err != nil {
+		return time.Now()
+	}
+	return time.Now().Add(-time.Duration(idleMs) * time.Millisecond)
 }
 
-// use marks a session as in use, and checks its credentials again if that is due.
-func (ss *sessions) use(ctx context.Context, key sessionKey) (*signedIn, error) {
-	now := time.Now()
-	ss.mu.Lock()
-	s := ss.byKey[key]
-	if s == nil || ss.expired(s, now) {
-		ss.mu.Unlock()
-		return nil, httpd.Errorf(401, "Sign in to use the console.")
+// find returns the session of a request, or an error with status 401. The status is 503 while the
+// user's token has expired and its provider is unavailable, and for a change that Kafka cannot confirm.
+func (ss *sessions) find(r *httpd.Request) (*signedIn, error) {
+	if s, found := r.Caller.(*signedIn); found {
+		return s, nil
 	}
-	s.lastUse = now
-	ss.mu.Unlock()
-	if err := ss.refresh(ctx, key, s.login); err != nil {
+	s, login, err := ss.use(r.Context(), keyOf(r), lastAction(r))
+	if err != nil {
 		return nil, err
 	}
-	if ss.claimRecheck(s, now) {
-		// The check outlives its request, so a client cannot avoid it by disconnecting. A cluster that
-		// is down ends no session.
-		refusal := ss.logins.Recheck(context.WithoutCancel(ctx), ss.newAdmin(s.session.LoginProperties(), s.login))
-		if errors.Is(refusal, ss.logins.Rejected) {
-			ss.remove(key)
-			return nil, refusal
-		}
+	r.Author.Principal = s.principal
+	if s.login.grant != nil {
+		r.SetDetail("user", s.login.User)
 	}
+	if err := login.Permit(r); err != nil {
+		return nil, err
+	}
+	r.Caller = s
 	return s, nil
 }
 
-// claimRecheck reports whether the caller is the one to check a session's credentials again.
-func (ss *sessions) claimRecheck(s *signedIn, now time.Time) bool {
+// use records an action of a session's user, and checks its credentials. It ends a session that it refuses
+// with status 401.
+func (ss *sessions) use(ctx context.Context, key sessionKey, action time.Time) (*signedIn, access.Login, error) {
+	s := ss.touch(key, action)
+	if s == nil {
+		return nil, access.Login{}, httpd.Errorf(401, "Sign in to use the console.")
+	}
+	login, err := ss.verify(ctx, s.login)
+	if errors.Is(err, openid.ErrEnded) || httpd.HasStatus(err, 401) {
+		if _, removed := ss.remove(key); removed {
+			s.login.describe(ss.config.log).Info("session ended", "reason", err)
+		}
+		err = httpd.Errorf(401, "The sign-in has ended. Sign in again.")
+	}
+	return s, login, err
+}
+
+// touch returns a session, or nil if it does not exist or has expired.
+func (ss *sessions) touch(key sessionKey, action time.Time) *signedIn {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
-	if now.Sub(s.verified) < ss.config.signIn.recheck {
-		return false
-	}
-	s.verified = now
-	return true
-}
-
-// refresh keeps the token of a session valid, and ends the session if the provider refuses that.
-func (ss *sessions) refresh(ctx context.Context, key sessionKey, user identity) error {
-	if user.grant == nil {
+	s := ss.byKey[key]
+	if s == nil || ss.expired(s, time.Now()) {
+		ss.removeLocked(key)
 		return nil
 	}
-	_, err := user.grant.Token(ctx)
-	switch {
-	case err == nil || ctx.Err() != nil:
-		return err
-	case !errors.Is(err, openid.ErrEnded):
-		return httpd.Errorf(503, "The sign-in provider is unavailable: %v", err)
+	if action.After(s.lastUse) {
+		s.lastUse = action
 	}
-	if _, removed := ss.remove(key); removed {
-		user.describe(ss.config.log).Info("session ended", "reason", err)
-	}
-	return httpd.Errorf(401, "The sign-in has ended. Sign in again.")
+	return s
 }
 
-// watch repeats use until ctx ends, because a stream can outlast authentication.cache.ms without
-// any other request. A refusal ends the session, and with it the stream.
-func (ss *sessions) watch(ctx context.Context, key sessionKey) {
+// verify keeps the token of a user valid, and asks Kafka about its credentials.
+func (ss *sessions) verify(ctx context.Context, user identity) (access.Login, error) {
+	credentials, err := user.current(ctx)
+	switch {
+	case err != nil && (ctx.Err() != nil || errors.Is(err, openid.ErrEnded)):
+		return access.Login{}, err
+	case err != nil:
+		return access.Login{}, httpd.Errorf(503, "The sign-in provider is unavailable: %v", err)
+	case user.grant == nil:
+		return ss.logins.Verify(ctx, credentials)
+	}
+	// Kafka has never seen a refreshed token. Its provider vouches for it, so an outage does not close the pages.
+	waiting, cancel := context.WithTimeout(ctx, grantWait)
+	defer cancel()
+	login, err := ss.logins.Verify(waiting, credentials)
+	if err != nil && !httpd.HasStatus(err, 401) {
+		return access.Login{Unconfirmed: true}, ctx.Err()
+	}
+	return login, err
+}
+
+// watch repeats use until ctx ends, because a stream makes no further request. A refusal ends the
+// session, and with it the stream. A stream with an end counts as an action until then.
+func (ss *sessions) watch(ctx context.Context, key sessionKey, route backend.Route) {
 	ss.background.Go(func() {
-		ticker := time.NewTicker(time.Second)
-		defer ticker.Stop()
+		ticks := time.Tick(streamCheckInterval)
 		for {
+			var action time.Time
 			select {
 			case <-ctx.Done():
 				return
-			case <-ticker.C:
+			case now := <-ticks:
+				if !route.Endless {
+					action = now
+				}
 			}
-			if _, err := ss.use(ctx, key); httpd.HasStatus(err, 401) {
+			if _, _, err := ss.use(ctx, key, action); httpd.HasStatus(err, 401) {
 				return
 			}
 		}
@@ -167,18 +207,8 @@ func (ss *sessions) expired(s *signedIn, now time.Time) bool {
 	return now.Sub(s.lastUse) > ss.config.signIn.idle || now.Sub(s.started) > ss.config.signIn.lifetime
 }
 
-// newAdmin returns the constructor of the client that checks a login.
-func (ss *sessions) newAdmin(properties client.Properties, login identity) func() (*client.Admin, error) {
-	properties = maps.Clone(properties)
-	delete(properties, "client.rack") // an admin client would warn about it
-	return func() (*client.Admin, error) {
-		admin, err := cloudclient.NewAdmin(properties, client.Logger(ss.config.backend.Log), login.SASL)
-		return admin, logincheck.Unchecked(err)
-	}
-}
-
 // add opens a session for verified credentials, and returns the value of its cookie.
-func (ss *sessions) add(login identity) (cookie string, err error) {
+func (ss *sessions) add(login identity, principal string) (cookie string, err error) {
 	ss.mu.Lock()
 	defer ss.mu.Unlock()
 	now := time.Now()
@@ -205,7 +235,7 @@ func (ss *sessions) add(login identity) (cookie string, err error) {
 		return "", err
 	}
 	cookie = rand.Text()
-	ss.byKey[sha256.Sum256([]byte(cookie))] = &signedIn{session: session, login: login, started: now, verified: now, lastUse: now}
+	ss.byKey[sha256.Sum256([]byte(cookie))] = &signedIn{session: session, login: login, principal: principal, started: now, lastUse: now}
 	return cookie, nil
 }
 
@@ -256,4 +286,5 @@ func (ss *sessions) expire(ctx context.Context) {
 func (ss *sessions) close() {
 	ss.stop()
 	ss.background.Wait()
+	ss.logins.Close()
 }

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"barnabas/internal/httpd"
+	"barnabas/internal/security/auditline"
 	"barnabas/internal/security/credentials/jaas"
 	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
@@ -30,7 +30,6 @@ func startSessions(t *testing.T) *sessions {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.clusters[0].signIn.recheck = 0
 	ss := newSessions(c.clusters[0])
 	t.Cleanup(ss.close)
 	return ss
@@ -43,23 +42,11 @@ func addSession(t *testing.T, ss *sessions, mechanism string, given credentials)
 	if err != nil {
 		t.Fatal(err)
 	}
-	cookie, err := ss.add(login)
+	cookie, err := ss.add(login, "")
 	if err != nil {
 		t.Fatal(err)
 	}
 	return sha256.Sum256([]byte(cookie))
-}
-
-func TestRevokedSessionEndsWhileSignInsAreWaiting(t *testing.T) {
-	t.Parallel()
-	ss := startSessions(t)
-	key := addSession(t, ss, "PLAIN", credentials{User: "root", Password: "former"})
-	for range cap(ss.logins.Slots) {
-		ss.logins.Slots <- struct{}{}
-	}
-	if _, err := ss.use(t.Context(), key); err == nil {
-		t.Error("the session is still valid")
-	}
 }
 
 func TestOpaqueTokensDoNotEvictEachOther(t *testing.T) {
@@ -87,7 +74,7 @@ func TestChangesAreLoggedWithTheBasicUser(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var log strings.Builder
-	err := Run(ctx, properties, httpd.Environment{Log: slog.New(slog.NewTextHandler(&log, nil)), Ready: func(urls []string) {
+	err := Run(ctx, properties, httpd.Environment{Log: slog.New(auditline.NewTextHandler(&log, nil)), Ready: func(urls []string) {
 		defer cancel()
 		response, err := http.Post(strings.Replace(urls[0], "://", "://dora:secret@", 1)+"/api/topics", "application/json", strings.NewReader(`{"name":"t"}`))
 		if err != nil {
@@ -96,7 +83,7 @@ func TestChangesAreLoggedWithTheBasicUser(t *testing.T) {
 		}
 		_ = response.Body.Close()
 	}})
-	if err != nil || !strings.Contains(log.String(), `"change requested" user=dora`) {
+	if err != nil || !strings.Contains(log.String(), `"principal":"User:dora","address":"127.0.0.1","request":"CreateTopic","resource":"TOPIC:t"}`) {
 		t.Errorf("error %v, log:\n%s", err, &log)
 	}
 }
@@ -104,23 +91,24 @@ func TestChangesAreLoggedWithTheBasicUser(t *testing.T) {
 func TestASessionEndsAtEachOfItsLimits(t *testing.T) {
 	t.Parallel()
 	ss := startSessions(t)
-	ss.config.signIn.recheck = time.Hour
-	for name, age := range map[string]func(*signedIn){
-		"idle":     func(s *signedIn) { s.lastUse = s.lastUse.Add(-ss.config.signIn.idle - time.Second) },
-		"lifetime": func(s *signedIn) { s.started = s.started.Add(-ss.config.signIn.lifetime - time.Second) },
-		"recheck":  func(s *signedIn) { s.verified = s.verified.Add(-40 * time.Minute) },
+	for name, c := range map[string]struct {
+		password     string
+		idle, active time.Duration
+		ends         bool
+	}{
+		"within all limits": {password: "root", idle: ss.config.signIn.idle - time.Minute, active: ss.config.signIn.lifetime - time.Minute},
+		"idle":              {password: "root", idle: ss.config.signIn.idle + time.Second, ends: true},
+		"lifetime":          {password: "root", active: ss.config.signIn.lifetime + time.Second, ends: true},
+		"password":          {password: "former", ends: true},
 	} {
-		key := addSession(t, ss, "PLAIN", credentials{User: "root", Password: "former"})
-		var err error
-		// The use in between must not postpone the next check of the password.
-		for i := 0; i < 2 && err == nil; i++ {
-			ss.mu.Lock()
-			age(ss.byKey[key])
-			ss.mu.Unlock()
-			_, err = ss.use(t.Context(), key)
-		}
-		if err == nil {
-			t.Errorf("%s: the session is still valid", name)
+		key := addSession(t, ss, "PLAIN", credentials{User: "root", Password: c.password})
+		ss.mu.Lock()
+		ss.byKey[key].lastUse = time.Now().Add(-c.idle)
+		ss.byKey[key].started = time.Now().Add(-c.active)
+		ss.mu.Unlock()
+		_, _, err := ss.use(t.Context(), key, time.Now())
+		if _, kept := ss.remove(key); httpd.HasStatus(err, 401) != c.ends || kept == c.ends {
+			t.Errorf("%s: error %v, session kept: %t", name, err, kept)
 		}
 	}
 }
@@ -132,28 +120,10 @@ func TestANameWithAColonIsNotForwardedAsAnotherUsers(t *testing.T) {
 	}
 }
 
-func TestRevokedSessionEndsWhileTheBootstrapServerIsDown(t *testing.T) {
-	t.Parallel()
-	ss := startSessions(t)
-	key := addSession(t, ss, "PLAIN", credentials{User: "root", Password: "root"})
-	s, err := ss.use(t.Context(), key)
-	if err == nil {
-		_, err = s.session.MetadataOf(t.Context(), []string{})
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	down, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = down.Close() })
-	ss.config.backend.Client["bootstrap.servers"] = down.Addr().String()
-	s.login, err = credentials{User: "root", Password: "former"}.login("PLAIN")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := ss.use(t.Context(), key); err == nil {
-		t.Error("the session is still valid")
+func TestEachChangingRouteHasANameInTheAuditLog(t *testing.T) {
+	for _, route := range areaRoutes() {
+		if route.Changes() != (route.Change != "") {
+			t.Errorf("%s %s has the name %q", route.Method, route.Path, route.Change)
+		}
 	}
 }

@@ -2,18 +2,13 @@ package console
 
 import (
 	"context"
-	"encoding/base64"
 	"errors"
 	"net/http"
 	"slices"
-	"strings"
-
-	"github.com/twmb/franz-go/pkg/sasl/oauth"
 
 	"barnabas/internal/clientopt"
 	"barnabas/internal/httpd"
-	"barnabas/internal/security/credentials/login"
-	"barnabas/internal/security/credentials/props"
+	"barnabas/internal/services/access"
 	"barnabas/internal/services/console/backend"
 	"barnabas/internal/services/console/openid"
 )
@@ -140,11 +135,16 @@ func (c *cluster) signIn(r *httpd.Request) (any, error) {
 
 // admit gives the browser a session if Kafka accepts the user's login.
 func (c *cluster) admit(r *httpd.Request, user identity) error {
-	if refusal := c.sessions.logins.Check(r.Context(), c.sessions.newAdmin(c.config.backend.Client, user)); refusal != nil {
+	credentials, err := user.current(r.Context())
+	if err != nil {
+		return err
+	}
+	login, refusal := c.sessions.logins.Verify(r.Context(), credentials)
+	if refusal != nil {
 		return c.explainFailedLogin(r.Context(), user, refusal)
 	}
 	c.sessions.remove(keyOf(r))
-	cookie, err := c.sessions.add(user)
+	cookie, err := c.sessions.add(user, login.Principal)
 	if err != nil {
 		return err
 	}
@@ -156,12 +156,13 @@ func (c *cluster) admit(r *httpd.Request, user identity) error {
 // explainFailedLogin adds what the console knows about the user's token.
 func (c *cluster) explainFailedLogin(ctx context.Context, user identity, refusal error) error {
 	switch large := explainLargeToken(user.tokenBytes(ctx), refusal); {
-	case errors.Is(refusal, c.sessions.logins.Busy):
-	case user.grant != nil && errors.Is(refusal, c.sessions.logins.Unsupported):
+	case user.grant != nil && errors.Is(refusal, access.ErrUnsupported):
 		return httpd.Errorf(502, "The provider has signed you in, but the brokers' listener does not have OAUTHBEARER in sasl.enabled.mechanisms.")
+	case errors.Is(refusal, access.ErrUnsupported):
+		return httpd.Errorf(502, "Kafka does not accept %s. Start the console with another sasl.mechanism.", c.config.signIn.mechanism)
 	case large != nil:
 		return large
-	case user.grant != nil && errors.Is(refusal, c.sessions.logins.Rejected):
+	case user.grant != nil && errors.Is(refusal, access.ErrRejected):
 		return explainRefusal(ctx, user.grant)
 	}
 	return refusal
@@ -181,27 +182,23 @@ func (c *cluster) signOut(r *httpd.Request) (any, error) {
 }
 
 func (c credentials) login(mechanism string) (identity, error) {
-	// Control characters separate the fields of PLAIN and OAUTHBEARER.
-	usable := func(s string) bool { return s != "" && !strings.ContainsFunc(s, func(c rune) bool { return c < ' ' }) }
+	given := access.Credentials{User: c.User, Secret: c.Password}
+	name := c.User
 	if mechanism == tokenMechanism {
-		if !usable(c.Token) {
-			return identity{}, httpd.Errorf(400, "Enter an access token.")
-		}
-		return identity{User: tokenSubject(c.Token), Authorization: "Bearer " + c.Token,
-			SASL: clientopt.SASL(oauth.Auth{Token: c.Token}.AsMechanism())}, nil
+		given = access.Credentials{Secret: c.Token}
+		name = tokenSubject(c.Token)
 	}
-	if !usable(c.User) || !usable(c.Password) || len(c.User) > 255 {
+	switch {
+	case mechanism == tokenMechanism && !given.Usable():
+		return identity{}, httpd.Errorf(400, "Enter an access token.")
+	case name == "" || len(name) > 255 || !given.Usable():
 		return identity{}, httpd.Errorf(400, "Enter a user name and a password.")
 	}
-	sasl, err := login.New(mechanism, nil, props.Map{"username": c.User, "password": c.Password})
+	sasl, err := access.Brokers{Mechanism: mechanism}.SASL(given)
 	if err != nil {
 		return identity{}, httpd.Errorf(400, "The credentials cannot be used: %v", err)
 	}
-	user := backend.Login{User: c.User, SASL: clientopt.SASL(sasl)}
-	if !strings.Contains(c.User, ":") { // HTTP Basic would read such a name as another user's
-		user.Authorization = "Basic " + base64.StdEncoding.EncodeToString([]byte(c.User+":"+c.Password))
-	}
-	return identity{Login: user}, nil
+	return identity{Login: backend.Login{User: name, SASL: clientopt.SASL(sasl), Authorization: given.Authorization()}, credentials: given}, nil
 }
 
 // tokenSubject returns a name to show for a token. Only the brokers verify it.

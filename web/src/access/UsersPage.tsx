@@ -14,6 +14,7 @@ import {
   Notice,
   Page,
   type Paged,
+  plural,
   Row,
   SearchBox,
   Table,
@@ -104,20 +105,42 @@ export function UsersPage() {
         )}
       </Loaded>
       {editing && <PasswordDialog user={editing === 'new' ? undefined : editing} onClose={() => setEditing(undefined)} />}
-      {deleting !== undefined && (
-        <Confirm
-          title="Delete user"
-          confirm="Delete"
-          typed={deleting}
-          done="The user was deleted."
-          onClose={() => setDeleting(undefined)}
-          onConfirm={() => api('DELETE', '/api/users', { params: { name: deleting } })}
-        >
-          The user can no longer log in. Its ACLs and quotas stay, and apply to a new user with this name.{' '}
-          {deleting === self && <strong>This is your own user.</strong>}
-        </Confirm>
-      )}
+      {deleting !== undefined && <DeleteDialog name={deleting} onClose={() => setDeleting(undefined)} />}
     </Page>
+  );
+}
+
+/** The deletion waits until the user's connectors are known, or Connect has failed to name them. */
+function DeleteDialog({ name, onClose }: { name: string; onClose: () => void }) {
+  const { user: self, connect } = useSession();
+  const owned = useGet<Paged<{ name: string }>>('/api/connectors', { owner: name, limit: 500 }, { enabled: connect });
+  const { rows = [], total = 0 } = owned.data ?? {};
+  return (
+    <Confirm
+      title="Delete user"
+      confirm="Delete"
+      typed={name}
+      disabled={connect && !owned.isFetchedAfterMount}
+      done="The user was deleted."
+      onClose={onClose}
+      onConfirm={() => api('DELETE', '/api/users', { params: { name } })}
+    >
+      <p>
+        The user can no longer log in. Its ACLs and quotas stay, and apply to a new user with this name.{' '}
+        {name === self && <strong>This is your own user.</strong>}
+      </p>
+      {owned.error && (
+        <Notice tone="warn" title="The console cannot tell whether this user owns connectors">
+          {owned.error.message}
+        </Notice>
+      )}
+      {total > 0 && (
+        <Notice tone="warn" title={`This stops ${plural(total, 'connector')} of the user`}>
+          {rows.map((c) => c.name).join(', ')}
+          {total > rows.length && ' and others'}. To keep one running, first change its <code>barnabas.owner</code>.
+        </Notice>
+      )}
+    </Confirm>
   );
 }
 

@@ -27,7 +27,7 @@ import {
   useSession,
 } from '../ui';
 import { ConnectorForm } from './ConnectorForm';
-import { capitalized, CLASS_KEY, type Config, isStalled, lossLines, shortClass, State, stateTone } from './model';
+import { capitalized, CLASS_KEY, type Config, isStalled, lossLines, OWNER_KEY, shortClass, State, stateTone } from './model';
 
 interface Instance {
   id: number;
@@ -93,6 +93,7 @@ export function ConnectorPage() {
                 tone={c.tasks.some((t) => t.state === 'FAILED' || isStalled(t)) ? 'bad' : undefined}
               />
               <Stat label="Type" value={capitalized(c.type)} hint={shortClass(c.config[CLASS_KEY] ?? '')} />
+              {c.config[OWNER_KEY] && <Stat label="Owner" value={c.config[OWNER_KEY]} />}
               <Stat label="Worker" value={c.connector.worker_id || UNKNOWN} />
             </Stats>
             <Tabs

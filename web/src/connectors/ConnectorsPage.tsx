@@ -28,6 +28,7 @@ interface Row {
   name: string;
   type: string;
   class: string;
+  owner: string;
   state: string;
   tasks: number;
   running: number;
@@ -107,6 +108,7 @@ function Connectors() {
             total={list.total}
             columns={[
               { header: 'Connector', cell: (c) => <Link to={href('connectors', c.name)}>{c.name}</Link> },
+              ...(list.rows.some((c) => c.owner) ? [{ header: 'Owner', cell: (c: Row) => c.owner || 'Administrators' }] : []),
               { header: 'State', cell: (c) => <State state={c.state} /> },
               { header: 'Type', cell: (c) => capitalized(c.type) },
               { header: 'Class', cell: (c) => <span title={c.class}>{shortClass(c.class)}</span> },

@@ -3,6 +3,7 @@ import { Badge, type Tone } from '../ui';
 export type Config = Record<string, string>;
 
 export const CLASS_KEY = 'connector.class';
+export const OWNER_KEY = 'barnabas.owner';
 
 const TONES: Record<string, Tone> = { RUNNING: 'ok', FAILED: 'bad', PAUSED: 'warn', RESTARTING: 'warn' };
 

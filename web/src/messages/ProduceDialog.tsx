@@ -1,6 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { Plus, X } from 'lucide-react';
 import { useState } from 'react';
+import { ServiceTopicNotice } from '../topics/shared';
 import { api, ApiError, Button, FormDialog, Notice, Row, SelectField, TextArea, TextField, toast, useSession } from '../ui';
 import { describe, useDefinitions } from './definitions';
 import { type Draft, framingWarning, type HeaderInput, type Input, isUnchanged, lossOf, resolveKey, toRequest } from './draft';
@@ -85,6 +86,7 @@ export function ProduceDialog({ topic, partitions, initial, onClose, onProduced 
       onSubmit={submit}
       onClose={onClose}
     >
+      <ServiceTopicNotice name={topic}>A record that the service did not write can damage that state.</ServiceTopicNotice>
       {unchecked && (
         <Notice tone="warn" title="The console cannot tell whether this topic has schemas">
           {unchecked.message}

@@ -32,7 +32,7 @@ import {
   useParams,
   useSession,
 } from '../ui';
-import { formatRetention, HealthBadges, type Partition, type Topic, topicPath } from './shared';
+import { formatRetention, HealthBadges, type Partition, ServiceTopicNotice, type Topic, topicPath } from './shared';
 
 const TABS = { messages: 'Messages', partitions: 'Partitions', configuration: 'Configuration', retention: 'Retention' };
 
@@ -113,7 +113,8 @@ export function TopicPage() {
           onClose={close}
           onConfirm={() => api('DELETE', `${topicPath(name)}/records`).finally(() => setEmptied(emptied + 1))}
         >
-          The records cannot be restored. The topic, its configuration and its offsets remain.
+          <p>The records cannot be restored. The topic, its configuration and its offsets remain.</p>
+          <ServiceTopicNotice name={name}>The service loses all of that.</ServiceTopicNotice>
         </Confirm>
       )}
       {dialog === 'delete' && (
@@ -128,7 +129,8 @@ export function TopicPage() {
             navigate('/topics');
           }}
         >
-          Its records, its configuration and the offsets that groups have committed for it cannot be restored.
+          <p>Its records, its configuration and the offsets that groups have committed for it cannot be restored.</p>
+          <ServiceTopicNotice name={name}>The service loses all of that.</ServiceTopicNotice>
         </Confirm>
       )}
     </Page>
@@ -142,6 +144,7 @@ function Compacted({ name, onClose }: { name: string; onClose: () => void }) {
         Kafka deletes records only from a topic whose <code>cleanup.policy</code> includes <code>delete</code>. To remove one key, produce a
         record with that key and a null value.
       </p>
+      <ServiceTopicNotice name={name}>The service loses all of that if the topic is emptied.</ServiceTopicNotice>
       <Notice tone="warn">
         To empty the topic, set the policy to <code>compact,delete</code> under Configuration, delete the records, and set it back. Until
         then, retention deletes old records too.

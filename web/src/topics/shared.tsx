@@ -1,8 +1,10 @@
-import { Badge, formatCount, formatDuration, UNKNOWN } from '../ui';
+import { Badge, formatCount, formatDuration, Notice, UNKNOWN, useGet } from '../ui';
 
 export interface Summary {
   name: string;
   internal: boolean;
+  /** The state of a service that the topic holds, as a phrase. */
+  holds?: string;
   partitions: number;
   replicas: number;
   offline: number;
@@ -47,5 +49,16 @@ export function HealthBadges({ topic }: { topic: Summary }) {
       {topic.underReplicated > 0 && <Badge tone="warn">{formatCount(topic.underReplicated)} under-replicated</Badge>}
       {topic.offline + topic.underReplicated === 0 && <Badge tone="ok">Healthy</Badge>}
     </>
+  );
+}
+
+/** Warns before a change to the topic of a service. The topic's page has already loaded what it needs. */
+export function ServiceTopicNotice({ name, children }: { name: string; children: string }) {
+  const holds = useGet<Topic>(topicPath(name)).data?.holds;
+  if (!holds) return null;
+  return (
+    <Notice tone="bad" title={`By its name, ${name} holds ${holds}.`}>
+      {children}
+    </Notice>
   );
 }

@@ -34,6 +34,12 @@ export const queryClient = new QueryClient({
   },
 });
 
+// Pages poll, so each request says when the user last did something. The server ends an idle session by that.
+let lastAction = Date.now();
+for (const type of ['pointerdown', 'keydown', 'wheel', 'click', 'popstate']) {
+  addEventListener(type, () => (lastAction = Date.now()), { capture: true, passive: true });
+}
+
 /** Sends a request and returns its successful response. */
 export async function request(method: string, path: string, { params = {}, body, signal }: RequestOptions = {}): Promise<Response> {
   const search = new URLSearchParams();
@@ -43,7 +49,11 @@ export async function request(method: string, path: string, { params = {}, body,
   const response = await fetch(BASE + (search.size > 0 ? `${path}?${search}` : path), {
     method,
     signal,
-    ...(body !== undefined && { body: JSON.stringify(body), headers: { 'Content-Type': 'application/json' } }),
+    headers: {
+      'Barnabas-Idle-Ms': String(Math.max(0, Date.now() - lastAction)),
+      ...(body !== undefined && { 'Content-Type': 'application/json' }),
+    },
+    body: body === undefined ? undefined : JSON.stringify(body),
   }).catch((error: unknown) => {
     throw signal?.aborted ? error : new ApiError(0, 'The console’s server does not respond.');
   });

@@ -94,13 +94,14 @@ interface ConfirmProps extends DialogProps {
   onConfirm: () => Promise<unknown>;
   /** A name that the user must type first. */
   typed?: string;
+  disabled?: boolean;
   done?: string;
 }
 
-export function Confirm({ confirm, onConfirm, typed, children, ...dialog }: ConfirmProps) {
+export function Confirm({ confirm, onConfirm, typed, disabled, children, ...dialog }: ConfirmProps) {
   const [text, setText] = useState('');
   return (
-    <FormDialog {...dialog} danger submit={confirm} onSubmit={onConfirm} disabled={typed !== undefined && text !== typed}>
+    <FormDialog {...dialog} danger submit={confirm} onSubmit={onConfirm} disabled={disabled || (typed !== undefined && text !== typed)}>
       <div>{children}</div>
       {typed !== undefined && <TextField label={`Type ${typed} to confirm`} value={text} onChange={setText} mono />}
     </FormDialog>

@@ -138,6 +138,7 @@ func readBindings(r *backend.Request) (bindings []client.ACL, err error) {
 	if len(bindings) == 0 || len(bindings) > maxChangedACLs {
 		return nil, httpd.Errorf(400, "A request has 1 to %d operations.", maxChangedACLs)
 	}
+	r.SetDetail("acls", adminops.SummarizeACLs(bindings))
 	return bindings, nil
 }
 

@@ -51,6 +51,11 @@ func setQuota(r *backend.Request, q Quota) (any, error) {
 	if len(q.Entity) == 0 || len(q.Values) == 0 {
 		return nil, httpd.Errorf(400, "A quota needs an entity and at least one limit.")
 	}
+	for _, kind := range []string{"user", "client-id", "ip"} {
+		if name, named := q.Entity[kind]; named {
+			r.SetDetail("entity_"+kind, *cmp.Or(name, new("<default>")))
+		}
+	}
 	change := client.QuotaChange{Entity: q.Entity}
 	for _, key := range sorting.Keys(q.Values) {
 		change.Ops = append(change.Ops, client.QuotaOp{Key: key, Value: q.Values[key]})

@@ -75,6 +75,7 @@ func (p Password) changes() (all []client.SCRAMChange, err error) {
 }
 
 func setPassword(r *backend.Request, p Password) (any, error) {
+	r.Resource = "USER:" + p.Name
 	changes, err := p.changes()
 	if err != nil {
 		return nil, err
@@ -97,6 +98,7 @@ func setPassword(r *backend.Request, p Password) (any, error) {
 }
 
 func deleteUser(r *backend.Request) (any, error) {
+	r.Resource = "USER:" + r.Query("name")
 	users, err := r.Admin.DescribeUserSCRAMCredentials(r.Context(), r.Query("name"))
 	if err != nil {
 		return nil, adminops.FirstCause(err)

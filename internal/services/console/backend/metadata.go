@@ -72,12 +72,12 @@ type knownBrokers struct {
 	at   time.Time
 }
 
-// liveBrokers returns the addresses of the brokers in the session's last metadata, unless that is older than maxAge.
-func (s *Session) liveBrokers(maxAge time.Duration) (addresses []string) {
+// liveBrokers returns the addresses of the brokers in the session's last metadata, unless that is older than Timeout.
+func (s *Session) liveBrokers() (addresses []string) {
 	known := State[knownBrokers](s)
 	known.mu.Lock()
 	defer known.mu.Unlock()
-	if time.Since(known.at) > maxAge {
+	if time.Since(known.at) > Timeout {
 		return nil
 	}
 	for _, b := range known.list {

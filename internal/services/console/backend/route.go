@@ -15,8 +15,12 @@ type Route struct {
 	Method, Path, Summary string
 	// Safe marks a route that changes nothing although its method is not GET.
 	Safe bool
+	// Change names the operation in the audit log. Each route that Changes has one.
+	Change string
 	// Streams exempts the route from Timeout. Its context ends with the session or the server.
 	Streams bool
+	// Endless marks a stream that only the user ends. It does not keep an idle session alive.
+	Endless bool
 	// Params, Body and Response are for the OpenAPI document.
 	Params         []httpd.Param
 	Body, Response any

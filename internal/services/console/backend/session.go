@@ -9,7 +9,6 @@ import (
 	"reflect"
 	"strings"
 	"sync"
-	"time"
 
 	"barnabas/client"
 	"barnabas/internal/clientkit/cloudclient"
@@ -122,21 +121,9 @@ func (s *Session) properties(defaults client.Properties) client.Properties {
 // are known to be alive, because the configured ones may be those that are down.
 func (s *Session) laterProperties(defaults client.Properties) client.Properties {
 	p := s.properties(defaults)
-	if live := s.liveBrokers(Timeout); len(live) > 0 {
+	if live := s.liveBrokers(); len(live) > 0 {
 		p["bootstrap.servers"] = strings.Join(live, ",")
 		delete(p, "client.dns.lookup") // advertised names are used as they are
-	}
-	return p
-}
-
-// LoginProperties returns the properties of a client that checks the user's login again. It bootstraps
-// from the configured servers and from the known brokers, so that the loss of either does not stop the checks.
-func (s *Session) LoginProperties() client.Properties {
-	const maxAge = 5 * time.Minute // the default of metadata.max.age.ms
-	p := s.properties(client.Properties{})
-	// Advertised names must be used as they are.
-	if !strings.EqualFold(strings.TrimSpace(p["client.dns.lookup"]), "resolve_canonical_bootstrap_servers_only") {
-		p["bootstrap.servers"] = strings.Join(append(s.liveBrokers(maxAge), p["bootstrap.servers"]), ",")
 	}
 	return p
 }

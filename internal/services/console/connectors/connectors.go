@@ -31,20 +31,21 @@ func Routes() []backend.Route {
 	name := httpd.Param{Name: "name", Type: "string", Required: true}
 	return []backend.Route{
 		{Method: "GET", Path: "/api/connectors", Summary: "List connectors", Response: List{}, Handle: list,
-			Params: backend.PageParams(httpd.Param{Name: "q", Type: "string"}, httpd.Param{Name: "troubled", Type: "boolean"})},
-		{Method: "POST", Path: "/api/connectors", Summary: "Create a connector", Body: Config{}, Handle: create},
-		{Method: "PUT", Path: "/api/connectors", Summary: "Replace a connector's configuration", Body: Config{}, Handle: named(update),
+			Params: backend.PageParams(httpd.Param{Name: "q", Type: "string"}, httpd.Param{Name: "troubled", Type: "boolean"},
+				httpd.Param{Name: "owner", Type: "string", Description: "The exact name of a user."})},
+		{Method: "POST", Path: "/api/connectors", Summary: "Create a connector", Change: "CreateConnector", Body: Config{}, Handle: create},
+		{Method: "PUT", Path: "/api/connectors", Summary: "Replace a connector's configuration", Change: "UpdateConnector", Body: Config{}, Handle: named(update),
 			Params: []httpd.Param{name}},
-		{Method: "DELETE", Path: "/api/connectors", Summary: "Delete a connector", Handle: named(remove),
+		{Method: "DELETE", Path: "/api/connectors", Summary: "Delete a connector", Change: "DeleteConnector", Handle: named(remove),
 			Params: []httpd.Param{name}},
 		{Method: "GET", Path: "/api/connectors/describe", Summary: "Describe a connector", Response: Connector{}, Handle: named(describe),
 			Params: []httpd.Param{name}},
-		{Method: "POST", Path: "/api/connectors/action", Summary: "Pause, resume, stop or restart a connector", Body: Action{}, Handle: named(act),
+		{Method: "POST", Path: "/api/connectors/action", Summary: "Pause, resume, stop or restart a connector", Change: "ControlConnector", Body: Action{}, Handle: named(act),
 			Params: []httpd.Param{name}},
 		{Method: "GET", Path: "/api/connectors/plugins", Summary: "List connector classes", Response: []Plugin{}, Handle: listPlugins},
 		// Validation is not Safe: a connector may validate by connecting to the systems that its
 		// configuration names, with the stored secrets.
-		{Method: "POST", Path: "/api/connectors/validate", Summary: "Describe the keys of a configuration, with their errors", Body: Config{}, Response: Form{}, Handle: validate,
+		{Method: "POST", Path: "/api/connectors/validate", Summary: "Describe the keys of a configuration, with their errors", Change: "ValidateConnector", Body: Config{}, Response: Form{}, Handle: validate,
 			Params: []httpd.Param{{Name: "name", Type: "string", Description: "The existing connector that has the configuration."}}},
 	}
 }
@@ -56,6 +57,7 @@ func named(handle func(r *backend.Request, path string) (any, error)) func(*back
 		if r.Query("name") == "" {
 			return nil, httpd.Errorf(400, "The query parameter name is missing.")
 		}
+		r.Resource = "CONNECTOR:" + r.Query("name")
 		return handle(r, connectorPath(r.Query("name")))
 	}
 }
@@ -97,6 +99,7 @@ type Row struct {
 	Name       string `json:"name"`
 	Type       string `json:"type"`
 	Class      string `json:"class"`
+	Owner      string `json:"owner"` // empty if the connector belongs to the administrators
 	State      string `json:"state"`
 	Tasks      int    `json:"tasks"`
 	Running    int    `json:"running"`
@@ -122,7 +125,15 @@ type List struct {
 // hasLine reports whether a line of a trace begins with a prefix, as the counts of Barnabas's worker do.
 func hasLine(trace, prefix string) bool { return strings.Contains("\n"+trace, "\n"+prefix) }
 
-// list takes the parameters q (part of a name or a class), troubled, offset and limit.
+// isSelected applies the parameters q (part of a name, a class or an owner), owner and troubled.
+func (row Row) isSelected(r *backend.Request) bool {
+	troubled := row.Failed > 0 || row.Stalled > 0 || row.State == "FAILED"
+	found := strings.Contains(strings.ToLower(row.Name+"\n"+row.Class+"\n"+row.Owner), strings.ToLower(r.Query("q")))
+	owned := cmp.Or(r.Query("owner"), row.Owner) == row.Owner
+	return found && owned && (troubled || !r.Flag("troubled"))
+}
+
+// list takes the parameters of Row.isSelected, offset and limit.
 func list(r *backend.Request) (any, error) {
 	var all map[string]struct {
 		Status status `json:"status"`
@@ -136,6 +147,7 @@ func list(r *backend.Request) (any, error) {
 	for _, name := range sorting.Keys(all) {
 		c := all[name]
 		row := Row{Name: name, Type: cmp.Or(c.Status.Type, c.Info.Type), Class: c.Info.Config[classKey], State: cmp.Or(c.Status.Connector.State, "UNASSIGNED"), Tasks: len(c.Status.Tasks)}
+		row.Owner = c.Info.Config[ownerKey]
 		for _, task := range c.Status.Tasks {
 			switch task.State {
 			case "RUNNING":
@@ -161,8 +173,7 @@ func list(r *backend.Request) (any, error) {
 		if row.Failed > 0 || row.State == "FAILED" {
 			out.Failing++
 		}
-		troubled := row.Failed > 0 || row.Stalled > 0 || row.State == "FAILED"
-		if strings.Contains(strings.ToLower(name+"\n"+row.Class), strings.ToLower(r.Query("q"))) && (troubled || !r.Flag("troubled")) {
+		if row.isSelected(r) {
 			rows = append(rows, row)
 		}
 	}
@@ -225,6 +236,7 @@ func act(r *backend.Request, path string) (any, error) {
 	if err := r.ReadJSON(&a); err != nil {
 		return nil, err
 	}
+	r.SetDetail("action", a.Action)
 	switch a.Action {
 	case "pause", "resume", "stop":
 		return nil, call(r, "PUT", path+"/"+a.Action, nil, nil)
@@ -247,6 +259,7 @@ func create(r *backend.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	r.Resource = "CONNECTOR:" + config["name"]
 	return nil, secrets.scrubError(config, call(r, "POST", "/connectors", map[string]any{"name": config["name"], "config": config}, nil))
 }
 

@@ -9,7 +9,10 @@ import (
 	"barnabas/internal/services/console/backend"
 )
 
-const classKey = "connector.class"
+const (
+	classKey = "connector.class"
+	ownerKey = "barnabas.owner"
+)
 
 // Config is the configuration of a connector. "[hidden]" stands for a stored secret.
 type Config map[string]string

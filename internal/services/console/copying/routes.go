@@ -18,7 +18,7 @@ func Routes() []backend.Route {
 	return []backend.Route{
 		{Method: "POST", Path: base + "copy-preview", Summary: "Show where records would be copied", Safe: true, Streams: true,
 			Params: params, Body: Job{}, Response: Preview{}, Handle: withPlan(preview)},
-		{Method: "POST", Path: base + "copy", Summary: "Copy the records of a preview", Streams: true,
+		{Method: "POST", Path: base + "copy", Summary: "Copy the records of a preview", Change: "CopyRecords", Streams: true,
 			Params: params, Body: Job{}, Response: []Outcome{}, Handle: withPlan(apply)},
 	}
 }

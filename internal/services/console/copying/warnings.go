@@ -40,8 +40,8 @@ func (p *plan) preview(ctx context.Context, s *backend.Session) Preview {
 		if topic == *p.source.Topic {
 			out.Warnings = append(out.Warnings, fmt.Sprintf("The records are written to %s, the topic that already has them.", topic))
 		}
-		if adminops.IsInternal(p.destinations[topic].MetadataResponseTopic) {
-			out.Warnings = append(out.Warnings, fmt.Sprintf("By its name, %s holds the state of a service. A record that the service did not write can damage that state.", topic))
+		if state := adminops.ServiceState(p.destinations[topic].MetadataResponseTopic); state != "" {
+			out.Warnings = append(out.Warnings, fmt.Sprintf("By its name, %s holds %s. A record that the service did not write can damage that state.", topic, state))
 		}
 		settings, err := s.Settings(ctx, client.TopicConfigs(topic))
 		if err != nil {

@@ -16,7 +16,7 @@ func Routes() []backend.Route {
 	return []backend.Route{
 		{Method: "GET", Path: "/api/groups", Summary: "List groups with their lag", Response: List{}, Handle: list,
 			Params: backend.PageParams(filters...)},
-		{Method: "DELETE", Path: "/api/groups", Summary: "Delete a group without members", Handle: ofGroup(deleteGroup),
+		{Method: "DELETE", Path: "/api/groups", Summary: "Delete a group without members", Change: "DeleteGroup", Handle: ofGroup(deleteGroup),
 			Params: []httpd.Param{group}},
 		{Method: "GET", Path: "/api/groups/describe", Summary: "Describe a group", Response: Group{}, Handle: ofGroup(describe),
 			Params: []httpd.Param{group}},
@@ -24,9 +24,9 @@ func Routes() []backend.Route {
 			Params: []httpd.Param{group}},
 		{Method: "POST", Path: "/api/groups/reset-preview", Summary: "Compute new offsets", Safe: true, Body: Reset{}, Response: []Change{}, Handle: ofGroup(backend.WithBody(previewReset)),
 			Params: []httpd.Param{group}},
-		{Method: "PUT", Path: "/api/groups/offsets", Summary: "Set the offsets of a group without members", Body: []Change{}, Handle: ofGroup(backend.WithBody(setOffsets)),
+		{Method: "PUT", Path: "/api/groups/offsets", Summary: "Set the offsets of a group without members", Change: "SetOffsets", Body: []Change{}, Handle: ofGroup(backend.WithBody(setOffsets)),
 			Params: []httpd.Param{group}},
-		{Method: "DELETE", Path: "/api/groups/offsets", Summary: "Delete a group's offsets of a topic", Handle: ofGroup(deleteOffsets),
+		{Method: "DELETE", Path: "/api/groups/offsets", Summary: "Delete a group's offsets of a topic", Change: "DeleteOffsets", Handle: ofGroup(deleteOffsets),
 			Params: []httpd.Param{group, {Name: "topic", Type: "string", Required: true}}},
 	}
 }
@@ -37,6 +37,7 @@ func ofGroup(handle func(*backend.Request) (any, error)) func(*backend.Request) 
 		if r.Queries("group") == nil {
 			return nil, httpd.Errorf(400, "The query parameter group is missing.")
 		}
+		r.Resource = "GROUP:" + r.Query("group")
 		return handle(r)
 	}
 }

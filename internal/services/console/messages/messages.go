@@ -29,12 +29,12 @@ func Routes() []backend.Route {
 	const base = "/api/topics/{topic}/"
 	return []backend.Route{
 		{Method: "POST", Path: base + "search", Summary: "Search records; responds with a stream", Safe: true, Streams: true, Body: query{}, Response: update{}, Handle: backend.WithBody(search)},
-		{Method: "POST", Path: base + "tail", Summary: "Follow new records; responds with a stream", Safe: true, Streams: true, Body: query{}, Response: update{}, Handle: backend.WithBody(tail)},
+		{Method: "POST", Path: base + "tail", Summary: "Follow new records; responds with a stream", Safe: true, Streams: true, Endless: true, Body: query{}, Response: update{}, Handle: backend.WithBody(tail)},
 		{Method: "GET", Path: base + "records/{partition}/{offset}", Summary: "One whole record", Response: message{}, Handle: getOne,
 			Params: []httpd.Param{{Name: "keyFormat", Type: "string"}, {Name: "valueFormat", Type: "string"}}},
 		{Method: "POST", Path: base + "records/{partition}/{offset}", Summary: "One whole record, with the formats in the body", Safe: true, Body: formats{}, Response: message{}, Handle: backend.WithBody(readOne)},
 		{Method: "POST", Path: base + "download", Summary: "Whole records as the lines of consume -o json", Safe: true, Streams: true, Body: downloadRequest{}, Handle: backend.WithBody(download)},
-		{Method: "POST", Path: base + "records", Summary: "Produce a record", Body: newRecord{}, Response: position{}, Handle: backend.WithBody(produce)},
+		{Method: "POST", Path: base + "records", Summary: "Produce a record", Change: "Produce", Body: newRecord{}, Response: position{}, Handle: backend.WithBody(produce)},
 		{Method: "POST", Path: "/api/encodings/describe", Summary: "The messages and an example of a schema, or of uploaded Protobuf definitions", Safe: true, Body: encodingQuery{}, Response: encoding{}, Handle: backend.WithBody(describeEncoding)},
 	}
 }

@@ -29,10 +29,10 @@ func Routes() []backend.Route {
 		{Method: "GET", Path: "/api/reassignments", Summary: "List running reassignments and throttles", Response: Status{}, Handle: status,
 			Params: backend.PageParams()},
 		{Method: "POST", Path: "/api/reassignments/plan", Summary: "Propose moves", Safe: true, Body: Goal{}, Response: Plan{}, Handle: backend.WithBody(propose)},
-		{Method: "POST", Path: "/api/reassignments", Summary: "Start moves", Body: Start{}, Handle: backend.WithBody(start)},
-		{Method: "POST", Path: "/api/reassignments/cancel", Summary: "Cancel reassignments", Body: Cancel{}, Handle: backend.WithBody(cancel)},
-		{Method: "DELETE", Path: "/api/reassignments/throttles", Summary: "Remove the throttles of finished moves", Handle: release},
-		{Method: "POST", Path: "/api/reassignments/elect", Summary: "Elect the preferred leaders", Handle: elect},
+		{Method: "POST", Path: "/api/reassignments", Summary: "Start moves", Change: "StartReassignments", Body: Start{}, Handle: backend.WithBody(start)},
+		{Method: "POST", Path: "/api/reassignments/cancel", Summary: "Cancel reassignments", Change: "CancelReassignments", Body: Cancel{}, Handle: backend.WithBody(cancel)},
+		{Method: "DELETE", Path: "/api/reassignments/throttles", Summary: "Remove the throttles of finished moves", Change: "RemoveThrottles", Handle: release},
+		{Method: "POST", Path: "/api/reassignments/elect", Summary: "Elect the preferred leaders", Change: "ElectLeaders", Handle: elect},
 	}
 }
 

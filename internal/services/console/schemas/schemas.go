@@ -26,9 +26,9 @@ func Routes() []backend.Route {
 	return []backend.Route{
 		{Method: "GET", Path: "/api/schemas", Summary: "List subjects", Response: backend.Paged[Row]{}, Handle: list,
 			Params: backend.PageParams(httpd.Param{Name: "q", Type: "string"})},
-		{Method: "POST", Path: "/api/schemas", Summary: "Register a schema", Body: Definition{}, Response: Registered{}, Handle: ofSubject(register),
+		{Method: "POST", Path: "/api/schemas", Summary: "Register a schema", Change: "RegisterSchema", Body: Definition{}, Response: Registered{}, Handle: ofSubject(register),
 			Params: []httpd.Param{name}},
-		{Method: "DELETE", Path: "/api/schemas", Summary: "Soft-delete a subject, or the version in the parameter version", Handle: ofSubject(softDelete),
+		{Method: "DELETE", Path: "/api/schemas", Summary: "Soft-delete a subject, or the version in the parameter version", Change: "DeleteSubject", Handle: ofSubject(softDelete),
 			Params: []httpd.Param{name, version}},
 		{Method: "GET", Path: "/api/schemas/subject", Summary: "Describe a subject and one of its versions", Response: Subject{}, Handle: ofSubject(describe),
 			Params: []httpd.Param{name, version}},
@@ -36,7 +36,7 @@ func Routes() []backend.Route {
 			Params: []httpd.Param{name, {Name: "from", Type: "integer"}, {Name: "to", Type: "integer"}}},
 		{Method: "POST", Path: "/api/schemas/check", Summary: "Check the compatibility of a schema", Safe: true, Body: Definition{}, Response: Check{}, Handle: ofSubject(check),
 			Params: []httpd.Param{name}},
-		{Method: "PUT", Path: "/api/schemas/compatibility", Summary: "Set a subject's compatibility level", Body: Level{}, Handle: ofSubject(setLevel),
+		{Method: "PUT", Path: "/api/schemas/compatibility", Summary: "Set a subject's compatibility level", Change: "SetCompatibility", Body: Level{}, Handle: ofSubject(setLevel),
 			Params: []httpd.Param{name}},
 	}
 }
@@ -53,6 +53,7 @@ func ofSubject(handle func(subject) (any, error)) func(*backend.Request) (any, e
 		if r.Query("subject") == "" {
 			return nil, httpd.Errorf(400, "The subject needs a name.")
 		}
+		r.Resource = "SUBJECT:" + r.Query("subject")
 		return handle(subject{Request: r, name: r.Query("subject")})
 	}
 }

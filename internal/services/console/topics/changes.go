@@ -1,9 +1,12 @@
 package topics
 
 import (
+	"strings"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/console/backend"
@@ -22,6 +25,7 @@ type growth struct {
 }
 
 func create(r *backend.Request, t newTopic) (any, error) {
+	r.Resource = "TOPIC:" + t.Name
 	if t.Name == "" || len(t.Name) > 249 || t.Partitions < 0 || t.Replicas < 0 {
 		return nil, httpd.Errorf(400, "A topic needs a name of 1 to 249 characters, and positive numbers of partitions and replicas.")
 	}
@@ -61,6 +65,7 @@ func grow(r *backend.Request, g growth) (any, error) {
 }
 
 func configure(r *backend.Request, values map[string]*string) (any, error) {
+	r.SetDetail("keys", strings.Join(sorting.Keys(values), ","))
 	var changes []client.ConfigChange
 	for name, value := range values {
 		if value == nil {

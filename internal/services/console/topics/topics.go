@@ -34,13 +34,13 @@ func Routes() []backend.Route {
 				{Name: "sort", Type: "string", Description: "name, partitions, replicas or size"}, {Name: "desc", Type: "boolean"}}...)},
 		{Method: "GET", Path: "/api/topic-stats", Summary: "Sizes and policies of topics", Response: map[string]stats{}, Handle: listStats,
 			Params: []httpd.Param{{Name: "topic", Type: "string", Description: "May be repeated."}}},
-		{Method: "POST", Path: "/api/topics", Summary: "Create a topic", Body: newTopic{}, Handle: backend.WithBody(create)},
+		{Method: "POST", Path: "/api/topics", Summary: "Create a topic", Change: "CreateTopic", Body: newTopic{}, Handle: backend.WithBody(create)},
 		{Method: "GET", Path: one, Summary: "A topic's partitions", Response: description{}, Handle: ofTopic(describe)},
-		{Method: "DELETE", Path: one, Summary: "Delete a topic", Handle: ofTopic(remove)},
+		{Method: "DELETE", Path: one, Summary: "Delete a topic", Change: "DeleteTopic", Handle: ofTopic(remove)},
 		{Method: "GET", Path: one + "/configs", Summary: "A topic's configuration", Response: []backend.Setting{}, Handle: ofTopic(configs)},
-		{Method: "PATCH", Path: one + "/configs", Summary: "Set keys, or with null unset them", Body: map[string]*string{}, Handle: backend.WithBody(configure)},
-		{Method: "POST", Path: one + "/partitions", Summary: "Add partitions", Body: growth{}, Handle: backend.WithBody(grow)},
-		{Method: "DELETE", Path: one + "/records", Summary: "Delete all records", Handle: ofTopic(deleteRecords)},
+		{Method: "PATCH", Path: one + "/configs", Summary: "Set keys, or with null unset them", Change: "AlterConfigs", Body: map[string]*string{}, Handle: backend.WithBody(configure)},
+		{Method: "POST", Path: one + "/partitions", Summary: "Add partitions", Change: "CreatePartitions", Body: growth{}, Handle: backend.WithBody(grow)},
+		{Method: "DELETE", Path: one + "/records", Summary: "Delete all records", Change: "DeleteRecords", Handle: ofTopic(deleteRecords)},
 		{Method: "GET", Path: one + "/retention", Summary: "Why old records are retained", Response: retention{}, Handle: ofTopic(explainRetention)},
 	}
 }
@@ -59,6 +59,7 @@ func ofTopic(handle func(*backend.Request, kmsg.MetadataResponseTopic) (any, err
 type summary struct {
 	Name            string `json:"name"`
 	Internal        bool   `json:"internal"`
+	Holds           string `json:"holds,omitempty"` // the state of a service, as a phrase
 	Partitions      int    `json:"partitions"`
 	Replicas        int    `json:"replicas"`
 	Offline         int    `json:"offline"`
@@ -66,7 +67,7 @@ type summary struct {
 }
 
 func summarize(t kmsg.MetadataResponseTopic) summary {
-	s := summary{Name: *t.Topic, Internal: adminops.IsInternal(t), Partitions: len(t.Partitions)}
+	s := summary{Name: *t.Topic, Internal: adminops.IsInternal(t), Holds: adminops.ServiceState(t), Partitions: len(t.Partitions)}
 	for _, p := range t.Partitions {
 		s.Replicas = max(s.Replicas, len(p.Replicas))
 		if p.Leader < 0 {

@@ -102,6 +102,7 @@ func partitionsToSearch(r *backend.Request, topic string) (partitions []client.T
 // abortHanging checks again that no coordinator knows the transaction: a marker in one partition
 // of a live transaction would break its atomicity.
 func abortHanging(r *backend.Request, h Hanging) (any, error) {
+	r.Resource = "TOPIC:" + h.Topic
 	producers, err := r.Admin.DescribeProducers(r.Context(), client.TopicPartition{Topic: h.Topic, Partition: h.Partition})
 	if err != nil {
 		return nil, err

@@ -32,10 +32,10 @@ func Routes() []backend.Route {
 			Params: backend.PageParams(httpd.Param{Name: "q", Type: "string"}, httpd.Param{Name: "all", Type: "boolean"})},
 		{Method: "GET", Path: "/api/transactions/describe", Summary: "Describe the transactional id in the parameter id", Response: Transaction{}, Handle: describe,
 			Params: []httpd.Param{{Name: "id", Type: "string", Required: true}}},
-		{Method: "POST", Path: "/api/transactions/abort", Summary: "Abort a transaction and fence its producer", Body: Abort{}, Handle: backend.WithBody(abort)},
+		{Method: "POST", Path: "/api/transactions/abort", Summary: "Abort a transaction and fence its producer", Change: "AbortTransaction", Body: Abort{}, Handle: backend.WithBody(abort)},
 		{Method: "GET", Path: "/api/transactions/hanging", Summary: "Search for hanging transactions", Response: Search{}, Handle: findHanging,
 			Params: []httpd.Param{{Name: "topic", Type: "string"}, {Name: "minutes", Type: "integer", Description: "The least time since the producer's last record."}}},
-		{Method: "POST", Path: "/api/transactions/hanging/abort", Summary: "Abort a hanging transaction", Body: Hanging{}, Handle: backend.WithBody(abortHanging)},
+		{Method: "POST", Path: "/api/transactions/hanging/abort", Summary: "Abort a hanging transaction", Change: "AbortHangingTransaction", Body: Hanging{}, Handle: backend.WithBody(abortHanging)},
 	}
 }
 
@@ -160,6 +160,7 @@ type Abort struct {
 }
 
 func abort(r *backend.Request, body Abort) (any, error) {
+	r.Resource = "TRANSACTIONAL_ID:" + body.ID
 	d, err := describeOne(r, body.ID)
 	if err != nil {
 		return nil, err
