@@ -45,7 +45,18 @@ func readOpenID(s *httpd.Settings, cluster clusterConfig, public publicURL) *ope
 	if !openid.IsProtected(public.origin) {
 		s.Fail(errors.New("authentication.method=OIDC needs public.url, to which the provider sends users back; it must be an https URL, or a loopback address"))
 	}
-	for _, name := range s.List("oidc.token.recipients", "") {
+	c.readRecipients(s, cluster)
+	return c
+}
+
+// readRecipients reads which services receive the user's token. By default, all that can have it do.
+func (c *openIDConfig) readRecipients(s *httpd.Settings, cluster clusterConfig) {
+	names := s.List("oidc.token.recipients", "")
+	if len(names) == 0 {
+		c.toRegistry = checkRecipient("schema.registry", cluster.backend.Registry) == nil
+		c.toConnect = checkRecipient("connect", cluster.backend.Connect) == nil
+	}
+	for _, name := range names {
 		switch name {
 		case "schema.registry":
 			c.toRegistry = true
@@ -53,11 +64,11 @@ func readOpenID(s *httpd.Settings, cluster clusterConfig, public publicURL) *ope
 		case "connect":
 			c.toConnect = true
 			s.Fail(checkRecipient(name, cluster.backend.Connect))
+		case "none":
 		default:
-			s.Fail(fmt.Errorf("oidc.token.recipients: %q must be schema.registry or connect", name))
+			s.Fail(fmt.Errorf("oidc.token.recipients: %q must be schema.registry, connect or none", name))
 		}
 	}
-	return c
 }
 
 func checkRecipient(name string, e backend.Endpoint) error {

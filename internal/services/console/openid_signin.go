@@ -139,7 +139,7 @@ func lastFailure(r *httpd.Request) string {
 }
 
 // identityOf returns a login that asks the grant for its token each time that it needs one. It has
-// no Authorization, so the token reaches no service but the configured recipients.
+// no Authorization, so the token reaches no service but those of oidc.token.recipients.
 func (c *cluster) identityOf(grant *openid.Grant) identity {
 	mechanism := oauth.Oauth(func(ctx context.Context) (oauth.Auth, error) {
 		token, err := grant.Token(ctx)

@@ -143,7 +143,7 @@ func TestKafkasACLsDecideForUsersOfAProvider(t *testing.T) {
 			t.Errorf("%s as alice: %s", request, alice.Body)
 		}
 	}
-	testwait.Contains(t, alice.Log, `"principal":"User:id-alice","address":"127.0.0.1","request":"DeleteTopic","resource":"TOPIC:t","details":{"cluster":"prod","user":"alice"},"error":"403 `)
+	testwait.Contains(t, alice.Log, `"principal":"User:id-alice","address":"127.0.0.1","request":"DeleteTopic","resource":"TOPIC:t","details":{"cluster":"prod","forwarded_for":"127.0.0.1","user":"alice"},"error":"403 `)
 	if status := root.At(c.browser("other").URL).Do("GET", "/api/topics", nil, nil); status != 401 {
 		t.Errorf("the other cluster after signing in to prod: status %d", status)
 	}
@@ -270,7 +270,9 @@ func testASessionOutlivesItsTokensUntilARefreshIsRefused(t *testing.T, d openidt
 
 func TestATokenGoesOnlyToItsRecipients(t *testing.T) {
 	t.Parallel()
-	for recipient, wantToken := range map[string][]bool{"": {false, false, false}, "schema.registry": {true, true, false}, "connect": {false, false, true}} {
+	for recipient, wantToken := range map[string][]bool{
+		"": {true, true, true}, "none": {false, false, false}, "schema.registry": {true, true, false}, "connect": {false, false, true},
+	} {
 		seen := make(chan string, 10)
 		service := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			seen <- r.Header.Get("Authorization")
@@ -315,7 +317,7 @@ func TestASharedPrincipalAndOtherMistakesOfASignInAreRefused(t *testing.T) {
 		"oidc.client.id=":                                                 "needs oidc.client.id",
 		"oidc.issuer=http://login.test":                                   "oidc.issuer must be",
 		"oidc.ssl.truststore.location=missing.pem":                        "oidc.ssl.truststore.location",
-		"oidc.token.recipients=registry":                                  "must be schema.registry or connect",
+		"oidc.token.recipients=registry":                                  "must be schema.registry, connect or none",
 		"oidc.token.recipients=connect":                                   "connect.url must list https URLs",
 		"oidc.token.recipients=connect\nconnect.url=http://worker.test":   "connect.url must list https URLs",
 		"oidc.token.recipients=connect\nconnect.url=https://a:b@one.test": "credentials of its own",

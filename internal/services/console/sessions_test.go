@@ -127,3 +127,18 @@ func TestEachChangingRouteHasANameInTheAuditLog(t *testing.T) {
 		}
 	}
 }
+
+func TestATokenGoesByDefaultOnlyToAProtectedServiceWithoutALogin(t *testing.T) {
+	for url, want := range map[string]bool{"https://one.test": true, "http://one.test": false, "https://a:b@one.test": false} {
+		c, err := readConfig(map[string]string{
+			"bootstrap.servers": "127.0.0.1:1", "client.security.protocol": "SASL_SSL", "authentication.method": "OIDC", "public.url": "https://console.test",
+			"oidc.issuer": "https://login.test", "oidc.client.id": "console", "schema.registry.url": url, "connect.url": url,
+		}, slog.New(slog.DiscardHandler))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := c.clusters[0].openID; got.toRegistry != want || got.toConnect != want {
+			t.Errorf("%s: the registry gets the token: %t; Connect: %t", url, got.toRegistry, got.toConnect)
+		}
+	}
+}
