@@ -155,7 +155,12 @@ func (c *Consumer) SubscribePattern(pattern string, listener RebalanceListener) 
 	} else {
 		return fmt.Errorf("SubscribePattern: %w", err)
 	}
-	if notRE2 == nil && c.consumerProtocol {
+	if matches := s.pattern; c.allowsTopic != nil {
+		s.pattern = func(topic string) (bool, error) {
+			found, err := matches(topic)
+			return found && c.allowsTopic(topic), err
+		}
+	} else if notRE2 == nil && c.consumerProtocol {
 		s.regex = whole
 	}
 	return c.subscribe(s)

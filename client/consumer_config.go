@@ -60,6 +60,7 @@ type consumerConfig struct {
 	apiTimeout      time.Duration
 	metadataAge     time.Duration
 	autoCreate      bool
+	allowsTopic     func(topic string) bool
 	rack            string
 	backoff         func(failures int) time.Duration
 	fetching        fetchConfig
@@ -115,6 +116,7 @@ func configureConsumer(properties Properties, options []Option) (config consumer
 	config.noPausedRecords = s.NoPausedRecords
 	config.onCompacted = s.OnCompacted
 	config.onTopic = s.OnTopic
+	config.allowsTopic = s.AllowsTopic
 	config.onReset = s.OnReset
 	config.onMembership = s.OnMembership
 	if name := v.text(remoteAssignor, ""); name != "" {

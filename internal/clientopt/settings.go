@@ -53,6 +53,9 @@ type Settings struct {
 	// OnReset is called when auto.offset.reset replaces a consumer's position that is not in the log, before Poll
 	// returns a record from the new one. The consumer is locked meanwhile, so the function must not call it.
 	OnReset func(topic string, partition int32, position int64)
+	// AllowsTopic limits the topics that a consumer's pattern matches. It is called for each refresh of the metadata,
+	// while the consumer is locked. The consumer then does the matching itself, also with group.protocol=consumer.
+	AllowsTopic func(topic string) bool
 	// CountHeap makes a producer's buffer.memory count all memory that a record takes until it
 	// is delivered, and not only what the Java client would count.
 	CountHeap bool
