@@ -8,6 +8,7 @@
 //	changes.go    deletions and compatibility levels
 //	config.go     URLs, credentials and TLS
 //	history.go    all versions of a subject, for a schema that continues them
+//	inheritance.go  what a converter takes from its worker's connection
 //	imports.go    schemas with given ids, modes and whole configurations
 //	probe.go      whether a registry is at an address
 //	selection.go  how a producer chooses its schema id
@@ -88,14 +89,19 @@ type Client struct {
 	cache     cache
 	offer     offer
 	parsing   chan struct{} // holds a token for each schema that is being parsed
+	// otherLogin is a second Authorization, or "". prefersOther is set if the registry has accepted it last.
+	otherLogin   string
+	prefersOther atomic.Bool
 }
 
 // maxParsing bounds the schemas that are parsed at a time. One can take tens of megabytes.
 const maxParsing = 2
 
 // New returns a Client. It opens no connection yet.
-func New(c Config) *Client {
-	return &Client{config: c, parsing: make(chan struct{}, maxParsing), http: httpclient.New(httpclient.Options{
+func New(c Config) *Client { return newClient(c, httpclient.New) }
+
+func newClient(c Config, newHTTP func(httpclient.Options) *http.Client) *Client {
+	return &Client{config: c, parsing: make(chan struct{}, maxParsing), http: newHTTP(httpclient.Options{
 		Timeout: requestTimeout, TLS: c.TLS, HTTP2: c.TLS == nil, IdleConnections: 8, IdleTimeout: 20 * time.Second,
 	})}
 }

@@ -3,7 +3,6 @@ package registryclient
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"net/url"
@@ -61,7 +60,7 @@ func ReadConfig(property func(name string) string) (c Config, err error) {
 	if token := credential("bearer.auth.token"); token != "" {
 		c.Authorization = "Bearer " + token
 	} else if userInfo != "" {
-		c.Authorization = "Basic " + base64.StdEncoding.EncodeToString([]byte(userInfo))
+		c.Authorization = BasicAuthorization(userInfo)
 	}
 	c.TLS, err = readTLS(func(name string) string { return property("schema.registry.ssl." + name) })
 	return c, err

@@ -85,17 +85,50 @@ func isTemporary(status int) bool {
 	return status >= http.StatusInternalServerError || status == http.StatusRequestTimeout || status == http.StatusTooManyRequests
 }
 
+// IsAccessRefused reports whether the registry has refused a login, or a right of its user.
+func IsAccessRefused(err error) bool {
+	refusal, ok := errors.AsType[*Error](err)
+	return ok && (refusal.Status == http.StatusUnauthorized || refusal.Status == http.StatusForbidden)
+}
+
+// callOne sends a request with the login that the registry has accepted last, and with the other if it refuses that.
 func (c *Client) callOne(ctx context.Context, method, url string, body []byte, response any) error {
-	request, err := http.NewRequestWithContext(ctx, method, url, bytes.NewReader(body))
+	call := func(authorization string) error {
+		return c.send(ctx, outgoing{method: method, url: url, body: body, authorization: authorization}, response)
+	}
+	first, second := c.config.Authorization, c.otherLogin
+	prefersOther := c.prefersOther.Load()
+	if prefersOther {
+		first, second = second, first
+	}
+	err := call(first)
+	if second == "" || !IsAccessRefused(err) {
+		return err
+	}
+	if again := call(second); !IsAccessRefused(again) {
+		c.prefersOther.Store(!prefersOther)
+		return again
+	}
+	return err
+}
+
+// outgoing is one request. Its authorization may be empty, and its body nil.
+type outgoing struct {
+	method, url, authorization string
+	body                       []byte
+}
+
+func (c *Client) send(ctx context.Context, out outgoing, response any) error {
+	request, err := http.NewRequestWithContext(ctx, out.method, out.url, bytes.NewReader(out.body))
 	if err != nil {
 		return err
 	}
 	request.Header.Set("Accept", contentType)
-	if body != nil {
+	if out.body != nil {
 		request.Header.Set("Content-Type", contentType)
 	}
-	if c.config.Authorization != "" {
-		request.Header.Set("Authorization", c.config.Authorization)
+	if out.authorization != "" {
+		request.Header.Set("Authorization", out.authorization)
 	}
 	if c.authorize != nil {
 		if err := c.authorize(request); err != nil {
@@ -113,10 +146,10 @@ func (c *Client) callOne(ctx context.Context, method, url string, body []byte, r
 		return err
 	}
 	if r.StatusCode == http.StatusOK {
-		return decodeResult(method, data, response)
+		return decodeResult(out.method, data, response)
 	}
 	if c.offer.answers(request, r.StatusCode) {
-		return c.callOne(ctx, method, url, body, response)
+		return c.send(ctx, out, response)
 	}
 	refusal := &Error{Status: r.StatusCode, retryAfter: retryAfter(r)}
 	if json.Unmarshal(data, refusal) != nil || refusal.Code == 0 {
