@@ -11,6 +11,7 @@ import (
 	"barnabas/client"
 	"barnabas/connect"
 	"barnabas/internal/base/bounded"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/convert/apicurio"
 	"barnabas/internal/connect/convert/codec"
 	"barnabas/internal/formats/registryclient"
@@ -37,6 +38,7 @@ type apicurioFormat interface {
 // apicurioConverter converts as the converters of Apicurio Registry do. Only Append changes the registry.
 type apicurioConverter struct {
 	format    apicurioFormat
+	limits    *confine.Limits
 	registry  *apicurio.Client
 	selection apicurioSelection
 	locals    connect.SchemaCache[*apicurioLocal]
@@ -46,6 +48,9 @@ type apicurioConverter struct {
 	// replacedNulls is nil unless the format replaces nulls and does not report it.
 	replacedNulls *codec.Changes
 }
+
+// Confine implements confine.Plugin.
+func (c *apicurioConverter) Confine(limits *confine.Limits) { c.limits = limits }
 
 // apicurioSelection says which version a record is written with.
 type apicurioSelection struct {

@@ -22,7 +22,7 @@ const (
 
 // Define takes the version of Apicurio, whose defaults apply, from the URL.
 func (c *apicurioConverter) Define(k *connect.Keys) {
-	config := apicurio.Config{API: 3}
+	config := apicurio.Config{API: 3, Limits: c.limits}
 	if text, _ := k.Lookup(apicurioKey + "url"); strings.Contains(text, apicurioPath+"2") {
 		config.API = 2
 	}
@@ -117,7 +117,7 @@ func defineApicurioTLS(k *connect.Keys, c *apicurio.Config) {
 			return nil
 		}
 		var certificates []*x509.Certificate
-		data, err := keystore.ReadFile(path)
+		data, err := c.Limits.ReadStore(path)
 		if err == nil {
 			certificates, err = keystore.Trusted(data, password)
 		}

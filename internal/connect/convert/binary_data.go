@@ -10,7 +10,9 @@ import (
 
 	"barnabas/client"
 	"barnabas/connect"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/convert/codec"
+	"barnabas/internal/formats/registryclient"
 	"barnabas/serde"
 )
 
@@ -27,7 +29,16 @@ type binaryData struct {
 	delegate connect.Converter
 	// delegated is set if the delegate has written the last key or value.
 	delegated bool
+	// limits and inherited are for the delegate.
+	limits    *confine.Limits
+	inherited registryclient.Inheritance
 }
+
+// Confine implements confine.Plugin.
+func (c *binaryData) Confine(limits *confine.Limits) { c.limits = limits }
+
+// InheritRegistry gives the delegate the worker's connection, before Define.
+func (c *binaryData) InheritRegistry(inherited registryclient.Inheritance) { c.inherited = inherited }
 
 func binaryDataPlugin() connect.Plugin {
 	return connect.Plugin{Name: binaryDataClass, Aliases: []string{"io.debezium.converters.ByteBufferConverter"},
@@ -63,6 +74,10 @@ func (c *binaryData) Define(k *connect.Keys) {
 	properties := defineDelegateKeys(k, connect.Configure(plugin.New(), nil).Definitions)
 	k.Validate(func() (err error) {
 		c.delegate = plugin.New().(connect.Converter)
+		c.delegate.(confine.Plugin).Confine(c.limits) // Every built-in converter is one.
+		if user, ok := c.delegate.(*registryConverter); ok {
+			user.InheritRegistry(c.inherited)
+		}
 		for _, mistake := range connect.Configure(c.delegate, properties()).Errors {
 			err = errors.Join(err, connect.Invalid(strings.TrimSuffix(delegatePrefix+mistake.Key, "."), "%s", mistake.Message))
 		}

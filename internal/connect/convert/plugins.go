@@ -2,6 +2,7 @@ package convert
 
 import (
 	"barnabas/connect"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/formats/schemas"
 	"barnabas/serde"
 )
@@ -53,6 +54,7 @@ type format interface {
 
 // converter makes a Converter and a HeaderConverter of a format.
 type converter struct {
+	confine.Harmless
 	format
 	class string
 }

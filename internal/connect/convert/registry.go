@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/convert/codec"
 	"barnabas/internal/formats/registryclient"
 	"barnabas/internal/formats/schemas"
@@ -44,6 +45,8 @@ const selectionTTL = time.Second
 type registryConverter struct {
 	format     schemaFormat
 	schemaType schemas.Type
+	limits     *confine.Limits
+	inherited  registryclient.Inheritance
 	client     *registryclient.Client
 	selection  registryclient.Selection
 	locals     connect.SchemaCache[*localSchema]
@@ -87,6 +90,14 @@ func registered(t schemas.Type, create func() schemaFormat) connect.Plugin {
 	return connect.Plugin{Name: classOf(t), New: func() connect.Configurable { return &registryConverter{format: create(), schemaType: t} }}
 }
 
+// Confine implements confine.Plugin.
+func (c *registryConverter) Confine(limits *confine.Limits) { c.limits = limits }
+
+// InheritRegistry gives the converter the worker's connection, before Define.
+func (c *registryConverter) InheritRegistry(inherited registryclient.Inheritance) {
+	c.inherited = inherited
+}
+
 func (c *registryConverter) Close() error {
 	if c.client != nil {
 		c.client.Close()
@@ -105,8 +116,8 @@ func registryFailure(err error) error {
 	if errors.Is(err, registryclient.ErrUnavailable) {
 		return unavailableError{err}
 	}
-	if refusal, ok := errors.AsType[*registryclient.Error](err); ok && (refusal.Status == 401 || refusal.Status == 403) {
-		err = fmt.Errorf("%w; check the converter's basic.auth.user.info or bearer.auth.token", err)
+	if registryclient.IsAccessRefused(err) {
+		err = fmt.Errorf("%w; check that user's rights, and the converter's basic.auth.user.info or bearer.auth.token if it has one", err)
 	}
 	return connect.Fatal(unavailableError{err})
 }

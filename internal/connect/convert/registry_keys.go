@@ -1,11 +1,13 @@
 package convert
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 
 	"barnabas/connect"
 	"barnabas/internal/formats/registryclient"
+	"barnabas/internal/security/credentials/keystore"
 )
 
 const confluentSerializers = "io.confluent.kafka.serializers."
@@ -22,22 +24,37 @@ func (c *registryConverter) Define(k *connect.Keys) {
 			text, _ := k.Lookup(name)
 			return strings.TrimSpace(text)
 		}
-		config, configErr := registryclient.ReadConfig(property)
-		selection, err := registryclient.ReadSelection(property)
-		err = errors.Join(configErr, err)
-		if err == nil {
-			c.client = registryclient.New(config)
-			c.selection = selection
-		}
-		return err
+		var clientErr, selectionErr error
+		c.client, clientErr = c.newClient(property)
+		c.selection, selectionErr = registryclient.ReadSelection(property)
+		return errors.Join(clientErr, selectionErr)
 	})
+}
+
+func (c *registryConverter) newClient(property func(name string) string) (*registryclient.Client, error) {
+	const urlKey = "schema.registry.url"
+	if property(urlKey) == "" && len(c.inherited.Worker.URLs) == 0 {
+		return nil, &connect.ConfigError{Key: urlKey, Message: `Missing required configuration "` + urlKey + `" which has no default value.`}
+	}
+	paths := map[string]string{}
+	for _, key := range [...]string{"schema.registry.ssl.truststore.location", "schema.registry.ssl.keystore.location"} {
+		if keystore.Inline(property(key)) { // No message may quote it, and the reader of stores refuses it.
+			continue
+		}
+		path, err := c.limits.Path(key, property(key))
+		if err != nil {
+			return nil, err
+		}
+		paths[key] = path
+	}
+	return c.inherited.NewClient(func(name string) string { return cmp.Or(paths[name], property(name)) }, c.limits.HTTPClient)
 }
 
 func defineConnection(k *connect.Keys) {
 	const prefix, ssl = "schema.registry.", "schema.registry.ssl."
 	text := new(string)
 	k.Group("Registry")
-	k.String(text, prefix+"url", "", "The URLs of the schema registry, separated by commas.").Type("LIST").Required()
+	k.String(text, prefix+"url", "", "The URLs of the schema registry, separated by commas. It is required unless the worker has this key.").Type("LIST").Importance("HIGH")
 	k.String(text, "basic.auth.credentials.source", "URL", "Where the user and password are: URL or USER_INFO.").Alias(prefix + "basic.auth.credentials.source")
 	k.Password(text, "basic.auth.user.info", "The user and the password, separated by a colon.").Alias(prefix + "basic.auth.user.info")
 	k.String(text, "bearer.auth.credentials.source", "STATIC_TOKEN", "Where the bearer token is from; only STATIC_TOKEN is supported.").Alias(prefix + "bearer.auth.credentials.source")

@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"barnabas/connect"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/convert/codec"
 	"barnabas/internal/connect/convert/textvalue"
 )
@@ -103,7 +104,10 @@ func (f fixedFormat) decode(b []byte) (v connect.Value, err error) {
 }
 
 // simpleHeaders is SimpleHeaderConverter, which cannot convert keys and values.
-type simpleHeaders struct{ parser textvalue.Parser }
+type simpleHeaders struct {
+	confine.Harmless
+	parser textvalue.Parser
+}
 
 func (*simpleHeaders) Define(*connect.Keys) {}
 

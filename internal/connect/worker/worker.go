@@ -10,6 +10,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/base/provider"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/connect/localfs"
 	"barnabas/internal/connect/worker/herder"
 	"barnabas/internal/connect/worker/plugins"
@@ -49,7 +50,7 @@ func readWorker(s *httpd.Settings, properties map[string]string, all []connect.P
 		SetLogLevel: func(logger, level string) { w.loggers.Set(logger, level) }}
 	// NewSettings has reported a mistake in the providers.
 	providers, _ := provider.Configure(func(name string) string { return properties[name] }, os.Environ())
-	tasks := task.Config{Settings: s, Connection: w.config.Connection, Expand: providers.Expand, Log: w.loggers.Part("task")}
+	tasks := task.Config{Settings: s, Connection: w.config.Connection, Expand: providers.Expand, Providers: sorting.Keys(providers), Log: w.loggers.Part("task")}
 	if m.kafkaLogins {
 		tasks.Access = w.openGate(s)
 	}
@@ -59,6 +60,7 @@ func readWorker(s *httpd.Settings, properties map[string]string, all []connect.P
 		tasks.GroupID = g.ID
 		tasks.Files = localfs.Within(s.List(localfs.Key, ""))
 		tasks.OffsetsTopic = g.OffsetTopic.Name
+		tasks.StateTopics = []string{g.ConfigTopic.Name, g.StatusTopic.Name}
 		tasks.ExactlyOnce = g.ExactlyOnce == "enabled"
 	} else {
 		tasks.OffsetsFile = required(s, "offset.storage.file.filename")

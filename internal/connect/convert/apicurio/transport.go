@@ -17,6 +17,7 @@ import (
 
 	"barnabas/internal/base/httpclient"
 	"barnabas/internal/base/retry"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/formats/registryclient"
 	"barnabas/internal/security/credentials/oauth"
 )
@@ -36,6 +37,8 @@ type Config struct {
 	URL string
 	API int
 	TLS *tls.Config
+	// Limits are nil unless a connector's owner has chosen the URLs.
+	Limits *confine.Limits
 	// With a TokenURL, the client uses OAuth's client credentials. Otherwise it uses Basic
 	// authentication if there is a User.
 	TokenURL, ClientID, ClientSecret, Scope string
@@ -53,7 +56,7 @@ type Client struct {
 // New returns a Client. It opens no connection yet.
 func New(config Config) *Client {
 	c := &Client{config: config}
-	c.http = httpclient.New(httpclient.Options{Timeout: requestTimeout, TLS: config.TLS, IdleConnections: 1, IdleTimeout: 20 * time.Second})
+	c.http = config.Limits.HTTPClient(httpclient.Options{Timeout: requestTimeout, TLS: config.TLS, IdleConnections: 1, IdleTimeout: 20 * time.Second})
 	if config.TokenURL != "" {
 		c.tokens = &oauth.ClientCredentials{RefreshFactor: 0.8, Transport: c.http.Transport, Timeout: requestTimeout, URL: config.TokenURL,
 			ClientID: config.ClientID, Secret: config.ClientSecret, Scope: config.Scope}

@@ -10,6 +10,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/base/sorting"
+	"barnabas/internal/formats/registryclient"
 )
 
 // Connector is a connector's configuration as instances that one task can use.
@@ -54,18 +55,17 @@ func (c *Connector) Close() (err error) {
 
 // Validate is Build for a caller that needs only the report.
 func (r *Registry) Validate(config map[string]string) (Report, error) {
-	c, err := r.Build(config, nil)
+	c, err := r.Build(config, hostWithoutWorker(config))
 	if err != nil {
 		return Report{}, err
 	}
 	return c.Report, c.Close()
 }
 
-// Build configures a connector. Worker holds the worker's converter properties, which apply
-// where the connector names no converter. The error reports a missing or unknown
+// Build configures a connector. The error reports a missing or unknown
 // connector.class; other mistakes are in the result's Report, and make the instances unusable.
 // The caller closes the result.
-func (r *Registry) Build(config, worker map[string]string) (*Connector, error) {
+func (r *Registry) Build(config map[string]string, host Host) (*Connector, error) {
 	class := strings.TrimSpace(config["connector.class"])
 	if class == "" {
 		return nil, errors.New("the configuration has no connector.class")
@@ -75,13 +75,16 @@ func (r *Registry) Build(config, worker map[string]string) (*Connector, error) {
 		return nil, err
 	}
 	c := &Connector{Instance: entry.New(), kind: entry.Kinds[0], Report: Report{Class: entry.Name, Kind: entry.Kinds[0]}}
-	b := builder{registry: r, config: config, report: &c.Report}
+	b := builder{registry: r, host: host, config: config, report: &c.Report}
 	whole := section{properties: config, owner: "connector.class"}
 	notCommon := c.Report.configure(&c.Settings, whole)
 	c.Steps = b.steps(c.transforms, b.predicates(c.predicates))
-	c.Key = converter[connect.Converter](&b, "key.converter", Converter, worker)
-	c.Value = converter[connect.Converter](&b, "value.converter", Converter, worker)
-	c.Header = converter[connect.HeaderConverter](&b, "header.converter", HeaderConverter, worker)
+	b.converters(c)
+	if !b.admit(c.Instance, entry.Name, whole.owner) {
+		c.Instance = nil
+		return c, nil
+	}
+	b.confine(c.Instance)
 	for _, name := range c.Report.configure(c.Instance, whole) {
 		taken := slices.ContainsFunc(b.prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 		if !taken && slices.Contains(notCommon, name) {
@@ -93,22 +96,32 @@ func (r *Registry) Build(config, worker map[string]string) (*Connector, error) {
 }
 
 // CheckConverters validates the converter properties of a worker.
-func (r *Registry) CheckConverters(worker map[string]string) (Report, error) {
+func (r *Registry) CheckConverters(host Host) (Report, error) {
 	var c Connector
-	b := builder{registry: r, config: worker, report: &c.Report}
-	c.Key = converter[connect.Converter](&b, "key.converter", Converter, nil)
-	c.Value = converter[connect.Converter](&b, "value.converter", Converter, nil)
-	c.Header = converter[connect.HeaderConverter](&b, "header.converter", HeaderConverter, nil)
+	b := builder{registry: r, host: Host{Registry: host.Registry}, config: host.Converters, report: &c.Report}
+	b.converters(&c)
 	b.warn()
 	return c.Report, errors.Join(c.Report.Err(), c.Close())
 }
 
 type builder struct {
 	registry *Registry
-	config   map[string]string
-	report   *Report
-	prefixes []string // of the sections that have been configured
-	unknown  []string
+	host     Host
+	// inheritance is what the host offers to this connector's converters.
+	inheritance registryclient.Inheritance
+	config      map[string]string
+	report      *Report
+	prefixes    []string // of the sections that have been configured
+	unknown     []string
+}
+
+func (b *builder) converters(c *Connector) {
+	if b.host.Registry != nil {
+		b.inheritance = b.host.Registry(c)
+	}
+	c.Key = converter[connect.Converter](b, "key.converter", Converter)
+	c.Value = converter[connect.Converter](b, "value.converter", Converter)
+	c.Header = converter[connect.HeaderConverter](b, "header.converter", HeaderConverter)
 }
 
 func (b *builder) warn() {
@@ -155,6 +168,10 @@ func linked[T any](b *builder, kind Kind, prefix, group string) (plugin Named[T]
 		return plugin, l
 	}
 	instance := entry.New()
+	if !b.admit(instance, entry.Name, s.owner) {
+		return plugin, l
+	}
+	b.confine(instance)
 	maps.DeleteFunc(s.properties, func(name, _ string) bool { return !slices.Contains(rest, prefix+name) })
 	b.unknown = append(b.unknown, b.report.configure(instance, s)...)
 	return Named[T]{Class: entry.Name, Instance: instance.(T)}, l
@@ -187,13 +204,13 @@ func (b *builder) steps(names []string, predicates map[string]connect.Predicate)
 
 // converter configures the converter that the key names in the connector's configuration, or
 // else in the worker's. Its settings come from the same place, as in Apache Kafka.
-func converter[T any](b *builder, key string, kind Kind, worker map[string]string) (plugin Named[T]) {
+func converter[T any](b *builder, key string, kind Kind) (plugin Named[T]) {
 	prefix := key + "."
 	from := b.config
 	own := true
 	b.prefixes = append(b.prefixes, prefix)
 	if strings.TrimSpace(from[key]) == "" {
-		from = worker
+		from = b.host.Converters
 		own = false
 		for _, name := range sorting.Keys(under(b.config, prefix)) {
 			b.report.Warnings = append(b.report.Warnings, prefix+name+" has no effect unless "+key+" is set beside it")
@@ -209,8 +226,14 @@ func converter[T any](b *builder, key string, kind Kind, worker map[string]strin
 		return plugin
 	}
 	instance := entry.New()
+	if !b.admit(instance, entry.Name, key) {
+		return plugin
+	}
 	report := b.report
-	if !own {
+	if own {
+		b.prepareOwn(instance)
+	} else {
+		b.prepareDefault(instance)
 		report = new(Report) // the worker has checked its own at its start
 	}
 	unknown := report.configure(instance, section{prefix: prefix, properties: under(from, prefix), owner: key, onlySet: true})

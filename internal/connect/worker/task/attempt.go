@@ -10,6 +10,7 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/base/retry"
+	"barnabas/internal/services/access"
 	"barnabas/serde"
 )
 
@@ -39,6 +40,8 @@ type attempt struct {
 	lastTopic   *topic
 	now         time.Time    // as of the last poll or mark
 	deadLetters *deadLetters // nil if there is no queue
+	// checkedBy are the rules by which the owner last had its standing rights.
+	checkedBy *access.Rules
 	// waitsOutOutages is set for a source that pays for each restart; see restartAverse.
 	waitsOutOutages bool
 	// deliveryKnown and isExactlyOnce are set by SetDelivery.
@@ -61,10 +64,12 @@ type topic struct {
 	name     string
 	reported time.Time
 	exists   bool
+	// writableBy are the rules by which the owner last had Write on it.
+	writableBy *access.Rules
 }
 
-// use returns the state of a topic. The name may lie in a buffer that is reused.
-func (a *attempt) use(name string) *topic {
+// topicNamed returns the state of a topic. The name may lie in a buffer that is reused.
+func (a *attempt) topicNamed(name string) *topic {
 	t := a.lastTopic
 	if t == nil || t.name != name {
 		t = a.topics[name]
@@ -77,6 +82,12 @@ func (a *attempt) use(name string) *topic {
 		}
 		a.lastTopic = t
 	}
+	return t
+}
+
+// use is topicNamed, and reports the topic as being in use.
+func (a *attempt) use(name string) *topic {
+	t := a.topicNamed(name)
 	if t.reported != a.now && a.now.Sub(t.reported) >= time.Second && a.owner.spec.UsesTopic != nil {
 		t.reported = a.now
 		a.owner.spec.UsesTopic(t.name)

@@ -27,7 +27,7 @@ const (
 )
 
 func (r *Runner) producerProperties(c *plugins.Settings, clientID string) client.Properties {
-	p := withoutMonitoring(merged(r.Connection, client.Properties{"client.id": clientID}, r.producer, c.Producer))
+	p := withoutMonitoring(merged(r.Connection, client.Properties{"client.id": clientID}, r.producer, c.Producer, r.owners.loginOf(c)))
 	if p["buffer.memory"] == "" {
 		request, _ := strconv.ParseInt(p["max.request.size"], 10, 32) // the client reports a bad one
 		p["buffer.memory"] = strconv.FormatInt(max(producerMemory, 3*request), 10)
@@ -42,13 +42,19 @@ func (r *Runner) consumerProperties(c *plugins.Settings, clientID string) client
 	if c.TopicsRegex != "" { // Otherwise a sink that is created with its source finds the topics after five minutes.
 		discovery = client.Properties{"metadata.max.age.ms": "5000"}
 	}
-	return withoutMonitoring(merged(discovery, r.Connection, client.Properties{"client.id": clientID, "group.id": "connect-" + c.Name,
+	fixed := client.Properties{"enable.auto.commit": "false"}
+	if c.Owner != "" { // The worker's login may create topics that the owner may not.
+		fixed["allow.auto.create.topics"] = "false"
+	}
+	return withoutMonitoring(merged(discovery, r.Connection, client.Properties{"client.id": clientID, "group.id": ownGroup(c),
 		"auto.offset.reset": "earliest", "isolation.level": "read_committed"},
-		r.consumer, c.Consumer, client.Properties{"enable.auto.commit": "false"}))
+		r.consumer, c.Consumer, r.owners.loginOf(c), fixed))
 }
 
+func ownGroup(c *plugins.Settings) string { return "connect-" + c.Name }
+
 func (r *Runner) adminProperties(c *plugins.Settings) client.Properties {
-	return merged(r.Connection, client.Properties{"client.id": "connector-adminclient-" + c.Name}, r.admin, c.Admin)
+	return merged(r.Connection, client.Properties{"client.id": "connector-adminclient-" + c.Name}, r.admin, c.Admin, r.owners.loginOf(c))
 }
 
 func (r *Runner) transactionalID(connector string, task int) string {
@@ -63,6 +69,20 @@ func (r *Runner) checkClients(c *plugins.Settings) error {
 	return errors.Join(producer, consumer, admin)
 }
 
+// clientOverrides are the properties that a connector sets for one kind of client.
+type clientOverrides struct {
+	prefix     string
+	properties map[string]string
+}
+
+func overridesOf(c *plugins.Settings) []clientOverrides {
+	return []clientOverrides{
+		{prefix: "producer.override.", properties: c.Producer},
+		{prefix: "consumer.override.", properties: c.Consumer},
+		{prefix: "admin.override.", properties: c.Admin},
+	}
+}
+
 // checkOverrides applies connector.client.config.override.policy.
 func (r *Runner) checkOverrides(c *plugins.Connector) {
 	allowed := r.overridable
@@ -73,10 +93,7 @@ func (r *Runner) checkOverrides(c *plugins.Connector) {
 		allowed = []string{"security.protocol", "sasl.mechanism", "sasl.jaas.config"}
 	}
 	first := ""
-	for _, overrides := range []struct {
-		prefix     string
-		properties map[string]string
-	}{{"producer.override.", c.Producer}, {"consumer.override.", c.Consumer}, {"admin.override.", c.Admin}} {
+	for _, overrides := range overridesOf(&c.Settings) {
 		c.Report.Warnings = append(c.Report.Warnings, monitoringWarnings(overrides.prefix, overrides.properties)...)
 		for _, name := range sorting.Keys(overrides.properties) {
 			key := overrides.prefix + name
@@ -109,6 +126,9 @@ func (r *Runner) withAdmin(properties client.Properties, use func(*client.Admin)
 // ensureTopic creates a topic unless it exists. It asks first, because the connector may have
 // no right to create topics. The topic's ReplicationFactor is as for adminops.ChooseReplicas.
 func (r *Runner) ensureTopic(ctx context.Context, c *plugins.Settings, topic client.NewTopic) error {
+	if err := r.checkCreation(ctx, c, topic.Name); err != nil {
+		return err
+	}
 	return r.withAdmin(r.adminProperties(c), func(admin *client.Admin) error {
 		_, err := admin.DescribeTopics(ctx, topic.Name)
 		if errors.Is(err, client.ErrUnknownTopic) {

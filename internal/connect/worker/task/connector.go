@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"runtime/debug"
-	"slices"
 	"strings"
 	"time"
 
@@ -22,51 +21,35 @@ type connector struct {
 	secrets secrets
 	// provided holds the secrets that are values of config providers.
 	provided []string
+	// rights is nil without an owner.
+	rights *ownerRights
 }
 
 // build resolves references and configures the plugins. Mistakes are in the result's Report.
 func (r *Runner) build(config map[string]string) (c connector, err error) {
 	defer recovered(&err)
-	expanded := make(map[string]string, len(config))
-	isSecret := r.Plugins.Secret(config)
-	unresolved := map[string]error{}
-	for key, value := range config {
-		expanded[key] = value
-		if r.Expand != nil {
-			if text, err := r.Expand(value); err != nil {
-				unresolved[key] = err
-			} else {
-				expanded[key] = text
-				c.provided = append(c.provided, r.providedValues(value)...)
-			}
-		}
-		if r.forbidsTokenURL(key, expanded[key]) {
-			unresolved[key] = errTokenURL
-			expanded[key] = "" // no plugin may read it
-			continue
-		}
-		if text := strings.TrimSpace(expanded[key]); expanded[key] != value || isSecret(key) {
-			c.secrets = append(c.secrets, text)
-			if strings.Contains(text, ",") { // messages quote single items of a list
-				c.secrets = append(c.secrets, strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == ' ' })...)
-			}
-		}
-	}
-	for _, key := range r.clearAssertionFiles(expanded) {
-		unresolved[key] = errAssertionFile
-	}
-	c.secrets = slices.Concat(c.secrets, c.provided, connectsecret.Embedded(expanded))
-	c.Connector, err = r.Plugins.Build(expanded, r.converters)
+	limits := r.limitsOf(config)
+	resolved := r.resolve(config, limits)
+	expanded := resolved.config
+	c.secrets = resolved.secrets
+	c.provided = resolved.provided
+	c.Connector, err = r.Plugins.Build(expanded, plugins.Host{Converters: r.converters, Limits: limits, Registry: r.inheritanceOf})
 	if err != nil {
 		return c, c.secrets.hideIn(err)
 	}
-	for key, err := range unresolved {
+	for key, err := range resolved.mistakes {
 		c.Report.Fail(key, "Invalid configuration "+key+": "+err.Error())
+	}
+	files := r.Files
+	if limits != nil {
+		files = limits.Files
+		c.rights = r.rightsOf(&c.Settings)
+		r.checkOwned(c.Connector, config)
 	}
 	r.checkOverrides(c.Connector)
 	r.checkSource(c.Connector)
 	if user, ok := c.Instance.(localfs.User); ok {
-		if key, err := user.UseFiles(r.Files); err != nil {
+		if key, err := user.UseFiles(files); err != nil {
 			c.Report.Fail(key, "Invalid configuration "+key+": "+err.Error())
 		}
 	}
@@ -86,20 +69,6 @@ func (r *Runner) build(config map[string]string) (c connector, err error) {
 	}
 	hideAliases(&c.Report, config, expanded)
 	return c, nil
-}
-
-// providedValues resolves each reference in a value by itself, because a message may quote it without the text around it.
-func (r *Runner) providedValues(value string) (found []string) {
-	for part := range strings.SplitAfterSeq(value, "}") {
-		start := strings.Index(part, "${")
-		if start < 0 {
-			continue
-		}
-		if text, err := r.Expand(part[start:]); err == nil && text != part[start:] {
-			found = append(found, strings.TrimSpace(text))
-		}
-	}
-	return found
 }
 
 // hideAliases removes the aliases that came from a config provider from the names of keys.
@@ -179,11 +148,14 @@ func (r *Runner) Plan(ctx context.Context, config map[string]string) (tasks []ma
 	}
 	defer func() { err = c.secrets.hideIn(errors.Join(err, c.Close())) }()
 	defer recovered(&err)
+	if err := c.rights.require(ctx); err != nil {
+		return nil, 0, withoutRefusal(err)
+	}
 	plan := connect.Plan{Tasks: make([]map[string]string, 1)}
 	if planner, ok := c.Instance.(connect.Planner); ok {
 		plan, err = planner.Plan(ctx, c.TasksMax)
 		if err != nil {
-			return nil, 0, err
+			return nil, 0, withoutRefusal(err)
 		}
 	} else if c.Report.Kind == plugins.Sink {
 		plan.Tasks = make([]map[string]string, c.TasksMax)

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"barnabas/client"
 	"barnabas/internal/base/retry"
 )
@@ -45,6 +47,9 @@ func (d *deadLetters) raiseLimit(ctx context.Context) {
 	err := r.withAdmin(r.adminProperties(&a.Settings), func(admin *client.Admin) error {
 		low, err := inheritsLowLimit(ctx, admin, resource)
 		if err != nil || !low {
+			return err
+		}
+		if err := a.rights.requireTopic(ctx, kmsg.ACLOperationAlterConfigs, a.Errors.DeadLetterTopic); err != nil {
 			return err
 		}
 		if err := admin.AlterConfigs(ctx, client.ConfigChanges{resource: {client.Set(limitKey, strconv.Itoa(maxLetterBytes))}}); err != nil {

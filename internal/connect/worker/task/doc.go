@@ -22,11 +22,17 @@
 //  10. Transactions that only the group's decision has turned on fail no task. It goes on without them, and its status says so.
 //  11. A sink gets no record of a topic with a new id, or from beyond deleted records, before package recreation allows it.
 //  12. An orderly stop interrupts no source between a record and its mark, unless the mark takes half of the time for the stop.
+//  13. A connector with an owner uses a topic or a group only if the current rules let its owner. A missing right skips no record.
 //
 // Files:
 //
 //	runner.go          Runner and the worker's properties for tasks
 //	connector.go       building, validating and planning a connector
+//	references.go      resolving its references to config providers
+//	schema_registry.go  the connection that converters inherit
+//	owner_config.go    what the configuration of a connector with an owner may name
+//	owner_rights.go    the owner's rights, and the text of a refusal
+//	owner_checks.go    where a running task checks them, and waiting for a grant
 //	secrets.go         hiding secrets in errors and logs
 //	log_privacy.go     keeping the contents of records out of logs and metrics
 //	clients.go         the properties of a connector's clients

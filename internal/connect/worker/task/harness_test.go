@@ -27,6 +27,8 @@ type world struct {
 	t      *testing.T
 	node   *kafkatest.Node
 	runner *Runner
+	// login has the security properties of the test's own clients, if the broker needs any.
+	login client.Properties
 
 	poll  func(ctx context.Context, task connect.SourceTask, next *int64, b connect.Batch) error
 	open  func(task connect.SinkTask) error
@@ -82,7 +84,7 @@ func newWorldOn(t *testing.T, broker []kafkatest.Option, exactlyOnce bool, prope
 }
 
 func (w *world) connection() client.Properties {
-	return client.Properties{"bootstrap.servers": w.node.Addr()}
+	return merged(client.Properties{"bootstrap.servers": w.node.Addr()}, w.login)
 }
 
 func must(t *testing.T, err error) {

@@ -5,10 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"net/http"
 	"slices"
 	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
 	"barnabas/connect"
@@ -16,6 +19,7 @@ import (
 	"barnabas/internal/connect/worker/offsets"
 	"barnabas/internal/connect/worker/plugins"
 	"barnabas/internal/httpd"
+	"barnabas/internal/services/access"
 )
 
 // Offset is an offset of a source or sink as the REST API has it. A nil Offset deletes.
@@ -31,7 +35,36 @@ func (r *Runner) withConnector(config map[string]string, use func(connector) err
 	}
 	defer func() { err = c.secrets.hideIn(errors.Join(err, c.Close())) }()
 	defer recovered(&err)
-	return use(c)
+	err = use(c)
+	if _, isRefusal := errors.AsType[*refusal](err); isRefusal {
+		return httpd.Errorf(http.StatusForbidden, "%v", err)
+	}
+	return err
+}
+
+// requireForOffsets is require, but needs no owner if it needs no right. An administrator can so inspect and reset the
+// offsets of a deleted user's connector.
+func requireForOffsets(ctx context.Context, c connector, rights []access.Right) error {
+	if len(rights) == 0 {
+		return nil
+	}
+	return c.rights.require(ctx, rights...)
+}
+
+// toModifyOffsets returns the rights that Kafka would ask of a user who makes changes to a sink's offsets. Nil deletes all.
+func toModifyOffsets(c *plugins.Settings, changes map[client.TopicPartition]int64) (rights []access.Right) {
+	if changes == nil {
+		return onGroup(c, kmsg.ACLOperationDelete)
+	}
+	for p, offset := range changes {
+		op := kmsg.ACLOperationRead
+		if offset < 0 {
+			op = kmsg.ACLOperationDelete
+		}
+		rights = append(rights, access.OnTopic(kmsg.ACLOperationRead, p.Topic))
+		rights = append(rights, onGroup(c, op)...)
+	}
+	return rights
 }
 
 func (r *Runner) withSourceOffsets(ctx context.Context, c connector, use func(*sourceOffsets, offsets.Set) error) error {
@@ -62,8 +95,15 @@ func (r *Runner) Offsets(ctx context.Context, config map[string]string) (all []O
 				return nil
 			})
 		}
+		onChosenGroup := onGroup(&c.Settings, kmsg.ACLOperationDescribe)
+		if err := requireForOffsets(ctx, c, onChosenGroup); err != nil {
+			return err
+		}
 		return r.withAdmin(r.adminProperties(&c.Settings), func(admin *client.Admin) error {
 			committed, err := admin.ListConsumerGroupOffsets(ctx, r.groupOf(c))
+			maps.DeleteFunc(committed, func(p client.TopicPartition, _ client.OffsetAndMetadata) bool { // Others may use that group too.
+				return len(onChosenGroup) > 0 && !c.rights.has(access.OnTopic(kmsg.ACLOperationDescribe, p.Topic))
+			})
 			for _, p := range sorting.KeysFunc(committed, func(a, b client.TopicPartition) int {
 				return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 			}) {
@@ -126,6 +166,9 @@ func (r *Runner) modifySinkOffsets(ctx context.Context, c connector, changes []O
 	parsed, err := parseSinkOffsets(changes)
 	if err != nil {
 		return httpd.Errorf(http.StatusBadRequest, "%v", err)
+	}
+	if err := requireForOffsets(ctx, c, toModifyOffsets(&c.Settings, parsed)); err != nil {
+		return err
 	}
 	group := r.groupOf(c)
 	return r.withAdmin(r.adminProperties(&c.Settings), func(admin *client.Admin) error {

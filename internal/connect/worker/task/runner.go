@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/connect/localfs"
 	"barnabas/internal/connect/worker/offsets"
 	"barnabas/internal/connect/worker/plugins"
+	"barnabas/internal/formats/registryclient"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/access"
 )
@@ -29,7 +30,9 @@ type Config struct {
 	Connection client.Properties
 	// Expand resolves references to config providers. It may be nil.
 	Expand func(string) (string, error)
-	// Files says which files connectors may open.
+	// Providers has the names of those providers, which a connector with an owner cannot use.
+	Providers []string
+	// Files says which files connectors without an owner may open.
 	Files localfs.Access
 	// Access has the rights of connectors' owners. It is nil without authentication.method=KAFKA, and a
 	// connector with an owner then fails. The caller closes it after the Runner.
@@ -38,6 +41,8 @@ type Config struct {
 	GroupID string
 	// Offsets of sources are in OffsetsTopic, which the worker creates, or else in OffsetsFile.
 	OffsetsTopic, OffsetsFile string
+	// StateTopics are the worker's other topics.
+	StateTopics []string
 	// ExactlyOnce makes all sources use transactions. See also Runner.SetGroupDelivery.
 	ExactlyOnce bool
 	Log         *slog.Logger
@@ -58,6 +63,8 @@ type Runner struct {
 	overridePolicy            string
 	overridable, tokenURLs    []string
 	assertionFiles            []string
+	owners                    owners
+	schemaRegistry            registryclient.Config
 	offsetPartitions          int32
 	offsetReplicas            int16
 	offsets                   offsets.Store
@@ -81,6 +88,8 @@ func NewRunner(config Config) (*Runner, error) {
 		overridable:        s.List("connector.client.config.override.allowlist", ""),
 		tokenURLs:          readAllowed(s, allowedURLsKey),
 		assertionFiles:     readAllowed(s, allowedFilesKey),
+		owners:             readOwners(s, &config),
+		schemaRegistry:     readSchemaRegistry(s, &config),
 	}
 	r.plans.failing = map[string]*failingPlan{}
 	r.StallCheck = cmp.Or(r.StallCheck, defaultStallCheck)
@@ -97,11 +106,14 @@ func NewRunner(config Config) (*Runner, error) {
 			r.converters[key+"."+name] = value
 		}
 	}
-	report, err := r.Plugins.CheckConverters(r.converters)
+	report, err := r.Plugins.CheckConverters(plugins.Host{Converters: r.converters, Registry: r.inheritanceOf})
 	r.warn(r.Log, report.Warnings)
 	r.warn(r.Log, monitoringWarnings("producer.", r.producer))
 	r.warn(r.Log, monitoringWarnings("consumer.", r.consumer))
 	err = errors.Join(err, r.checkClients(new(plugins.Settings)))
+	if err == nil && r.owners.login != "" {
+		err = r.checkClients(&plugins.Settings{Owner: "check"})
+	}
 	if err != nil {
 		return nil, err
 	}

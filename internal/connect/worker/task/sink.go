@@ -134,6 +134,7 @@ func runSink(a *attempt, first bool) (err error) {
 	s.consumer, err = cloudclient.NewConsumer(properties, client.Logger(t.log), s.recreations.Option(), client.ReportProgress(),
 		client.Option(func(o *clientopt.Settings) {
 			o.FetchMemory = fetchMemory
+			o.AllowsTopic = s.patternFilter()
 			o.OnConsumerConn = func(conn adminconn.Engine) { s.conn = conn }
 			o.OnMembership = func(confirm func(context.Context) error) { s.confirmMembership = confirm }
 		}))
@@ -196,6 +197,9 @@ func (s *sink) step() error {
 	records, err := s.poll()
 	if s.failure != nil || err != nil {
 		return errors.Join(s.failure, err)
+	}
+	if err := s.checkAccess(); err != nil {
+		return err
 	}
 	for partition, all := range records.Partitions() {
 		if _, known := s.starts[partition]; !known && len(all) > 0 {
@@ -466,6 +470,9 @@ func (s *sink) reopen() (err error) {
 	s.owner.watch.update(func(p *progress, _ time.Time) { p.assign(topics) })
 	if len(partitions) == 0 || s.owner.stopping.Err() != nil {
 		return nil
+	}
+	if err := s.checkAssigned(partitions); err != nil {
+		return err
 	}
 	s.partitions = partitions
 	s.queue = s.newQueue()

@@ -210,6 +210,9 @@ func (s *source) pollAll(ctx context.Context, opened connect.Source) error {
 				return nil
 			}
 		}
+		if err := s.checkOwner(); err != nil {
+			return err
+		}
 		s.now = time.Now()
 		added := s.added
 		t.watch.enter("the connector's Poll, or for space in the producer's buffer,")

@@ -9,10 +9,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"barnabas/client"
 	"barnabas/connect"
 	"barnabas/internal/base/bounded"
 	"barnabas/internal/clientkit/cloudclient"
+	"barnabas/internal/services/access"
 	"barnabas/serde"
 )
 
@@ -178,6 +181,11 @@ func (s *source) dependsOnKeyBytes(topic string) bool {
 
 // readLastKey returns the newest key at the end of a topic, or nil. A source needs no right to read its topics, so a failure is only logged.
 func (s *source) readLastKey(topic string) []byte {
+	const unnoticed = "the connector cannot read its topic, so a change of its keys' schema while it was stopped is not noticed"
+	if !s.rights.has(access.OnTopic(kmsg.ACLOperationRead, topic)) {
+		s.WarnOnce(unnoticed, "topic", topic, "error", "its owner lacks READ on the topic")
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(s.ctx, lastKeyWait)
 	defer cancel()
 	properties := merged(s.owner.runner.consumerProperties(&s.Settings, s.clientID("keys")),
@@ -191,7 +199,7 @@ func (s *source) readLastKey(topic string) []byte {
 	}
 	if err != nil && !errors.Is(err, client.ErrUnknownTopic) {
 		s.keys.resumed = errors.Is(err, client.ErrTopicAuthorization) // any other failure could cost a wait for each topic
-		s.WarnOnce("the connector cannot read its topic, so a change of its keys' schema while it was stopped is not noticed", "topic", topic, "error", err)
+		s.WarnOnce(unnoticed, "topic", topic, "error", err)
 	}
 	return key
 }

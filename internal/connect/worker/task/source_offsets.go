@@ -31,6 +31,9 @@ func (r *Runner) openSourceOffsets(ctx context.Context, c connector) (*sourceOff
 	if r.OffsetsTopic == "" || !hasOwn {
 		return s, nil
 	}
+	if err := requireForOffsets(ctx, c, r.onOwnOffsets(&c.Settings)); err != nil {
+		return nil, err
+	}
 	r.mu.Lock()
 	topic := client.NewTopic{Name: s.topic, Partitions: r.offsetPartitions, ReplicationFactor: r.offsetReplicas, Configs: map[string]string{"cleanup.policy": "compact"}}
 	r.mu.Unlock()

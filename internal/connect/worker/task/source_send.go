@@ -121,6 +121,9 @@ func (s *source) add(record *connect.Record, queue string, done, skipped func(cl
 		}
 		s.adjustTopic(record)
 		topic = record.Topic
+		err = s.checkWrite(topic)
+	}
+	if keep && err == nil {
 		if skipped != nil {
 			s.refreshTimestamp(record)
 		}
@@ -292,7 +295,7 @@ func (s *source) send(record *connect.Record, done, skipped func(client.RecordMe
 
 func (s *source) createTopic(name string) error {
 	if len(s.TopicGroups) == 0 || !s.owner.runner.createTopics {
-		return nil
+		return s.owner.runner.checkCreation(s.ctx, &s.Settings, name)
 	}
 	topic, err := s.NewTopic(name)
 	if err != nil {

@@ -158,12 +158,18 @@ func (t *Task) run() {
 	for first := true; ; first = false {
 		t.watch.enter("the task to start")
 		err := t.attempt(first)
+		missing, isRefusal := errors.AsType[*refusal](err)
 		switch {
 		case t.stopping.Err() != nil:
 			if err != nil && !errors.Is(err, context.Canceled) {
 				t.log.Warn("the task did not stop cleanly; it will continue from its committed offsets", "error", t.loggable(err))
 			}
 			return
+		case isRefusal:
+			if !t.awaitGrant(missing, err) {
+				return
+			}
+			continue
 		case connect.IsFatal(err):
 			t.log.Error("the task has failed and needs a restart", "error", t.loggable(err))
 			t.report(Failed, err.Error())
@@ -204,10 +210,13 @@ func (t *Task) attempt(first bool) (err error) {
 	a := &attempt{owner: t, connector: c, topics: map[string]*topic{}}
 	a.shareLog()
 	defer a.SetNotice("")
-	if c.Report.Kind == plugins.Source {
-		return runSource(a, first)
+	if err := a.checkOwner(); err != nil {
+		return err
 	}
-	return runSink(a, first)
+	if c.Report.Kind == plugins.Source {
+		return a.blameRevocation(runSource(a, first))
+	}
+	return a.blameRevocation(runSink(a, first))
 }
 
 // awaitResume waits while the task is paused, and returns false if it is stopping.

@@ -1,11 +1,16 @@
 package task
 
 import (
+	"cmp"
 	"errors"
+	"net/url"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
+	"barnabas/internal/base/posix"
+	"barnabas/internal/connect/localfs"
 	"barnabas/internal/httpd"
 	"barnabas/internal/security/credentials/login"
 )
@@ -36,7 +41,7 @@ func readAllowed(s *httpd.Settings, key string) []string {
 // not allow. With a file URL and a broker of its own, a connector would get the file's content.
 func (r *Runner) forbidsTokenURL(key, value string) bool {
 	value = strings.TrimSpace(value)
-	return strings.HasSuffix(strings.TrimSpace(key), "sasl.oauthbearer.token.endpoint.url") && value != "" && !slices.Contains(r.tokenURLs, value)
+	return isTokenURLKey(key) && value != "" && !slices.Contains(r.tokenURLs, value)
 }
 
 // clearAssertionFiles empties the keys of a connector that name a file for OAuth assertions which the
@@ -44,8 +49,7 @@ func (r *Runner) forbidsTokenURL(key, value string) bool {
 // can read. It returns those keys as mistakes, unless no client uses OAUTHBEARER and they have no effect.
 func (r *Runner) clearAssertionFiles(config map[string]string) (mistakes []string) {
 	for key, value := range config {
-		namesFile := slices.ContainsFunc(login.AssertionFileKeys(), func(name string) bool { return strings.HasSuffix(strings.TrimSpace(key), name) })
-		if path := strings.TrimSpace(value); namesFile && path != "" && !slices.Contains(r.assertionFiles, path) {
+		if path := strings.TrimSpace(value); isAssertionFileKey(key) && path != "" && !slices.Contains(r.assertionFiles, path) {
 			config[key] = ""
 			mistakes = append(mistakes, key)
 		}
@@ -54,6 +58,51 @@ func (r *Runner) clearAssertionFiles(config map[string]string) (mistakes []strin
 		return nil
 	}
 	return mistakes
+}
+
+func isTokenURLKey(key string) bool {
+	return strings.HasSuffix(strings.TrimSpace(key), "sasl.oauthbearer.token.endpoint.url")
+}
+
+func isAssertionFileKey(key string) bool {
+	return slices.ContainsFunc(login.AssertionFileKeys(), func(name string) bool { return strings.HasSuffix(strings.TrimSpace(key), name) })
+}
+
+// isTokenFile reports whether a key names a token endpoint that is a file.
+func isTokenFile(key, value string) bool {
+	return isTokenURLKey(key) && strings.HasPrefix(strings.ToLower(strings.TrimSpace(value)), "file:")
+}
+
+// confineTokenFiles gives the keys that name a file of tokens or assertions its path in the owner's directory. It empties
+// and returns the others, even if the worker's lists have them, because those hold the worker's own credentials.
+func confineTokenFiles(config map[string]string, files localfs.Access) map[string]error {
+	mistakes := map[string]error{}
+	for key, value := range config {
+		value = strings.TrimSpace(value)
+		var err error
+		switch {
+		case isAssertionFileKey(key) && value != "":
+			config[key], err = files.Path(value)
+		case isTokenFile(key, value):
+			config[key], err = confineFileURL(value, files)
+		}
+		if err != nil {
+			mistakes[key] = err
+		}
+	}
+	return mistakes
+}
+
+func confineFileURL(text string, files localfs.Access) (string, error) {
+	parsed, err := url.Parse(text)
+	if err != nil {
+		return "", errors.New("it is not a valid URL")
+	}
+	path, err := files.Path(posix.PathOfURL(cmp.Or(parsed.Path, parsed.Opaque)))
+	if err != nil {
+		return "", err
+	}
+	return (&url.URL{Scheme: "file", Path: "/" + strings.TrimPrefix(filepath.ToSlash(path), "/")}).String(), nil
 }
 
 func usesOAuth(properties map[string]string) bool {
