@@ -21,6 +21,8 @@ type exchange struct {
 	method, path, body string
 	status             int
 	response           string
+	setup              bool   // an operator has sent it
+	authorization      string // the header, or empty
 }
 
 // readExchanges reads a file of testdata/java. These files hold the HTTP requests that KafkaAvroSerializer,
@@ -44,9 +46,12 @@ func readExchanges(t *testing.T, format string) (all []exchange) {
 	text, err := os.ReadFile(file)
 	noError(t, err)
 	scenario := ""
+	setup := false
 	for n, line := range strings.Split(string(text), "\n") {
 		switch mark, rest, _ := strings.Cut(line, " "); mark {
-		case "", "##":
+		case "":
+		case "##":
+			setup = rest == "setup"
 		case "#":
 			scenario = rest
 		case "=>":
@@ -57,7 +62,7 @@ func readExchanges(t *testing.T, format string) (all []exchange) {
 			noError(t, err)
 		default:
 			path, body, _ := strings.Cut(rest, " ")
-			all = append(all, exchange{place: fmt.Sprintf("%s:%d (%s)", file, n+1, scenario), method: mark, path: path, body: body})
+			all = append(all, exchange{place: fmt.Sprintf("%s:%d (%s)", file, n+1, scenario), method: mark, path: path, body: body, setup: setup})
 		}
 	}
 	if len(all) == 0 {
@@ -74,6 +79,9 @@ func (e exchange) send(t *testing.T, registry *kit.Service) (status int, respons
 	request.Header.Set("Content-Type", "application/vnd.schemaregistry.v1+json")
 	request.Header.Set("Accept", "text/html, image/gif, image/jpeg, */*; q=0.2")
 	request.Header.Set("Confluent-Accept-Unknown-Properties", "true")
+	if e.authorization != "" {
+		request.Header.Set("Authorization", e.authorization)
+	}
 	result, err := (&http.Client{Timeout: testwait.Limit}).Do(request)
 	noError(t, err)
 	body, err := io.ReadAll(result.Body)
