@@ -174,6 +174,7 @@ func TestTokensAndUsersEqualApachesAndSurviveATakeover(t *testing.T) {
 	if _, err := runSequence(a, sequence{name: "token", run: func(s *Session) { token = describeTokens(plainLogin(s, "admin"), nil)[0] }}); err != nil {
 		t.Fatal(err)
 	}
+	checkOnlyBarnabasRevokes(t, a, o)
 	for _, step := range []func() error{a.Stop, func() error { return a.Switch(ours) }, a.Start} {
 		if err := step(); err != nil {
 			t.Fatal(err)
