@@ -11,7 +11,9 @@ import (
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/testrun"
 	"barnabas/internal/base/testwait"
+	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/clientopt"
+	"barnabas/internal/config"
 	"barnabas/internal/objectstore"
 	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/protocol/kafka"
@@ -72,6 +74,21 @@ func keysOf(t *testing.T, r *Runner, point state.Point, topic string) (keys []st
 		}
 	}
 	return keys
+}
+
+// A restored mark would make the commands refuse to change a user that nothing manages.
+func TestTheMarksOfTheChartsUsersAreNotSaved(t *testing.T) {
+	t.Parallel()
+	cluster := connect(t, testnode.Start(t, kafkatest.Config("authorizer.class.name", config.StandardAuthorizer), kafkatest.Config("super.users", "User:ANONYMOUS")))
+	mark := adminops.UserMark("app", "kafka/users")
+	other := mark
+	other.Principal = "User:ann"
+	check(t, cluster.Admin.CreateACLs(t.Context(), mark, other))
+	var s settings
+	(&admin{Cluster: cluster}).readACLs(t.Context(), &s)
+	if !slices.Equal(s.access.ACLs, []state.ACL{state.ACL(other)}) {
+		t.Errorf("the ACLs are %+v", s.access.ACLs)
+	}
 }
 
 func TestANodeWithoutTieredStorageIsBackedUp(t *testing.T) {

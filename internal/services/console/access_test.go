@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"barnabas/client"
+	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/config"
 	"barnabas/internal/security/credentials/jaas"
 	"barnabas/internal/services/console/access"
@@ -92,6 +93,12 @@ func TestACreatedUserSignsInAndHasOnlyItsOwnRights(t *testing.T) {
 		return users.Total == 1 && len(users.Rows[0].Credentials) == 2
 	})
 	admin.refuses(409, "exists", "PUT", "/api/users", password)
+	mark := adminops.UserMark("bob", "kafka/kafka-users")
+	admin.check(direct.CreateACLs(t.Context(), mark))
+	admin.refuses(400, "the Secret kafka-users", "PUT", "/api/users", password)
+	admin.refuses(400, "the Secret kafka-users", "DELETE", "/api/users?name=bob", nil)
+	_, err = direct.DeleteACLs(t.Context(), mark.Filter())
+	admin.check(err)
 	admin.refuses(400, "iterations", "PUT", "/api/users", access.Password{Name: "x", Password: "x", Credentials: []access.Credential{{Mechanism: "SCRAM-SHA-256", Iterations: 1 << 30}}})
 
 	bob.Until("the sign-in", func() bool {
