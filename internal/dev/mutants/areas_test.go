@@ -32,7 +32,7 @@ var areas = []area{
 	{name: "worker", trees: []string{"internal/connect/worker/task", "internal/connect/worker/offsets"}, faults: slices.Concat(workerFaults, sinkDeliveryFaults, sinkPositionFaults)},
 	{name: "delivery", trees: []string{deliveryDir}, faults: deliveryFaults},
 	{name: "foreignkey", trees: []string{foreignKeyDir}, faults: foreignKeyFaults},
-	{name: "herder", faults: herderFaults, trees: []string{
+	{name: "herder", faults: slices.Concat(herderFaults, connectorOwnerFaults), trees: []string{
 		"internal/connect/worker/herder", "internal/connect/worker/assign", "internal/connect/worker/store", "internal/connect/worker/rest"}},
 	{name: "sinks", faults: sinksFaults, trees: []string{
 		"internal/connect/connectors/s3", "internal/connect/connectors/elasticsearch", "internal/objectstore"}},
