@@ -41,7 +41,7 @@ func (c *cluster) putAs(user, name string, tasks int, pairs ...string) string {
 func (c *cluster) expect(got, want string) {
 	c.t.Helper()
 	if !strings.HasPrefix(got, want) {
-		c.t.Errorf("got %s\nwant %s", got, want)
+		c.t.Fatalf("got %s\nwant %s", got, want)
 	}
 }
 
