@@ -22,6 +22,7 @@
 //
 //	config.go   settings, and the keys that MongoDB's own source and sink share
 //	uri.go      connection strings
+//	limits.go   what a connector with an owner may not name in one
 //	tls.go      key stores and trust stores
 //	client.go   connecting, and time limits
 //	errors.go   classes of errors
