@@ -55,9 +55,6 @@ func TestOwnedSinkGetsNoRecordAfterARevocation(t *testing.T) {
 func TestOwnedPatternFollowsTheOwnersRights(t *testing.T) {
 	for _, protocol := range []string{"classic", "consumer"} {
 		t.Run(protocol, func(t *testing.T) {
-			if testing.Short() && protocol == "consumer" {
-				t.Skip("the group's heartbeats take seconds")
-			}
 			w := newOwnedWorld(t, "consumer.metadata.max.age.ms=100", "consumer.group.protocol="+protocol)
 			w.grant("READ TOPIC data", "READ TOPIC configs", "READ TOPIC offsets")
 			w.produce("configs", 0, "secret")

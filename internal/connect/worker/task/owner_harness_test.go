@@ -61,6 +61,7 @@ func newOwnedWorld(t *testing.T, properties ...string) *ownedWorld {
 // startOwnedWorld is for a test that must run alone.
 func startOwnedWorld(t *testing.T, properties ...string) *ownedWorld {
 	node := secured.Start(t, testnode.AutoCreateTopics(),
+		kafkatest.Config("group.consumer.heartbeat.interval.ms", "50"), kafkatest.Config("group.consumer.min.heartbeat.interval.ms", "50"),
 		kafkatest.Topic("offsets", 1, "cleanup.policy=compact"), kafkatest.Topic("data", 1), kafkatest.Topic("dogs", 1), kafkatest.Topic("configs", 1))
 	node.AddUsers(t, "worker", "owners", "shop")
 	node.AddACLs(t, "worker ALLOW DESCRIBE CLUSTER kafka-cluster", "worker ALLOW ALL TOPIC offsets",

@@ -1,6 +1,7 @@
 package task
 
 import (
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -9,7 +10,9 @@ import (
 	"testing"
 
 	"barnabas/connect"
+	"barnabas/internal/httpd"
 	"barnabas/internal/services/access"
+	"barnabas/internal/services/registry/registrytest"
 	"barnabas/internal/testnode/secured"
 	"barnabas/serde"
 )
@@ -128,5 +131,41 @@ func TestRefusalOfTheRegistrySkipsNoRecord(t *testing.T) {
 		if offset := w.offset(ofShop(config)); offset == "1" || len(w.read("dogs")) > 0 {
 			t.Errorf("%s has skipped the record", config["name"])
 		}
+	}
+}
+
+func TestTaskContinuesAfterARevocationThatTheRegistrySawFirst(t *testing.T) {
+	w := newOwnedWorld(t)
+	w.grant("WRITE TOPIC data")
+	c, err := w.runner.usable(ofShop(sourceConfig()))
+	must(t, err)
+	a := &attempt{owner: &Task{runner: w.runner, stopping: t.Context()}, connector: c, lastTopic: &topic{name: "data"}}
+	ofRegistry := connect.Fatal(serde.ErrUnavailable)
+	if _, isRefusal := errors.AsType[*refusal](a.blameRevocation(ofRegistry)); isRefusal {
+		t.Error("the owner is blamed although it has the right")
+	}
+	w.revoke("WRITE TOPIC data")
+	if _, isRefusal := errors.AsType[*refusal](a.blameRevocation(ofRegistry)); !isRefusal {
+		t.Error("the task would wait for a restart")
+	}
+}
+
+func TestRealRegistryGivesAConverterOnlyTheOwnersSubjects(t *testing.T) {
+	w := newOwnedWorld(t)
+	w.grant("WRITE TOPIC data")
+	settings := []string{"authentication.method=KAFKA"}
+	for key, value := range w.kafka.Login("root") {
+		settings = append(settings, "kafkastore."+key+"="+value)
+	}
+	url, _ := registrytest.Start(t, w.node.Addr(), settings...)
+	w.runner.schemaRegistry = readSchemaRegistry(httpd.NewSettings(pairs("schema.registry.url="+url)), &w.runner.Config)
+	c, err := w.runner.usable(ofShop(sourceConfig("value.converter=" + avroConverter)))
+	must(t, err)
+	defer func() { must(t, c.Close()) }()
+	_, err = c.Value.Instance.Append(&serde.Site{Topic: "data"}, []byte{}, connect.StringValue("a"))
+	must(t, err)
+	_, err = c.Value.Instance.Append(&serde.Site{Topic: "dogs"}, []byte{}, connect.StringValue("a"))
+	if !errors.Is(err, serde.ErrUnavailable) || !strings.Contains(err.Error(), "User:shop") {
+		t.Errorf("got %v", err)
 	}
 }
