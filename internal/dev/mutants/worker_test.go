@@ -2,6 +2,22 @@ package mutants
 
 var workerFaults = []fault{
 	{
+		name:      "owned_sink_takes_any_assigned_partition",
+		invariant: "internal/connect/worker/task 13",
+		file:      "internal/connect/worker/task/owner_checks.go",
+		is:        "kmsg.ACLOperationRead, p.Topic); err != nil",
+		becomes:   "kmsg.ACLOperationRead, p.Topic); err != nil && !PLANTED",
+		test:      "TestOwnedSinkRefusesAPartitionThatItsGroupAssigns",
+	},
+	{
+		name:      "offsets_api_ignores_the_owners_rights",
+		invariant: "internal/connect/worker/task 13",
+		file:      "internal/connect/worker/task/offsets_api.go",
+		is:        "if len(rights) == 0 {",
+		becomes:   "if len(rights) == 0 || PLANTED {",
+		test:      "TestOffsetsOfAnOwnedSinkNeedTheOwnersRights",
+	},
+	{
 		name:      "stop_interrupts_a_source_before_its_mark",
 		invariant: "internal/connect/worker/task 12",
 		file:      "internal/connect/worker/task/source_stop.go",
@@ -168,7 +184,7 @@ var workerFaults = []fault{
 	{
 		name:      "items_of_a_secret_list_shown",
 		invariant: "internal/connect/worker/task 4",
-		file:      "internal/connect/worker/task/connector.go",
+		file:      "internal/connect/worker/task/references.go",
 		is:        `strings.Contains(text, ",")`,
 		becomes:   `strings.Contains(text, ",") && !PLANTED`,
 		test:      "TestEveryPartOfASecretIsHidden",

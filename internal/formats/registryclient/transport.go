@@ -96,7 +96,8 @@ func (c *Client) callOne(ctx context.Context, method, url string, body []byte, r
 	call := func(authorization string) error {
 		return c.send(ctx, outgoing{method: method, url: url, body: body, authorization: authorization}, response)
 	}
-	first, second := c.config.Authorization, c.otherLogin
+	first := c.config.Authorization
+	second := c.otherLogin
 	prefersOther := c.prefersOther.Load()
 	if prefersOther {
 		first, second = second, first

@@ -54,7 +54,8 @@ func (f *fakeRegistry) callerOf(w *ownedWorld, config map[string]string) any {
 }
 
 func TestConvertersInheritTheWorkersRegistry(t *testing.T) {
-	own, other := startRegistry(t), startRegistry(t)
+	own := startRegistry(t)
+	other := startRegistry(t)
 	w := newOwnedWorld(t, "schema.registry.url="+own.URL, "value.converter="+avroConverter, "value.converter.basic.auth.user.info=worker:worker-secret")
 	const named, url, login = "value.converter=" + avroConverter, "value.converter.schema.registry.url=", "value.converter.basic.auth.user.info="
 	const owner = "barnabas.owner=shop"
