@@ -67,7 +67,15 @@ var connectorOwnerFaults = []fault{
 		file:      "internal/connect/worker/herder/successor.go",
 		is:        "v.stoppedOffset >= deletion",
 		becomes:   "v.stoppedOffset >= deletion || PLANTED",
-		test:      "TestNameWithOffsetsStaysWithItsOwner",
+		test:      "TestNameIsNotJudgedWhileItsDeletedTasksCanCommit",
+	},
+	{
+		name:      "offsets_of_a_later_owner_shown",
+		invariant: "internal/connect/worker/herder 8",
+		file:      "internal/connect/worker/herder/queries.go",
+		is:        "err == nil && !w.isAdministrator()",
+		becomes:   "err == nil && !w.isAdministrator() && !PLANTED",
+		test:      "TestOffsetsAreNotShownIfTheConnectorChangedHandsWhileTheyWereRead",
 	},
 	{
 		name:      "status_of_an_earlier_owner_shown",

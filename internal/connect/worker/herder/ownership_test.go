@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/connect/confine"
@@ -176,4 +177,61 @@ func TestWorkerWithoutKafkasLoginsStoresNoOwner(t *testing.T) {
 	c := newStandalone(t)
 	c.add(1)
 	c.expect(c.putAs("", "a", 1, confine.OwnerKey, "shop"), "400 A connector with the key barnabas.owner needs")
+}
+
+func TestNameIsNotJudgedWhileItsDeletedTasksCanCommit(t *testing.T) {
+	c := newStandaloneWithOwners(t)
+	n := c.nodes[0]
+	c.expect(c.putAs("shop", "a", 1), "owner=shop ")
+	c.awaitStarts("a", 1)
+	task, _ := c.task("a", 0)
+	task.opening.Add(1)
+	c.must(n.Delete(c.ctx, "a"))
+	ctx, cancel := context.WithTimeout(c.ctx, 200*time.Millisecond)
+	defer cancel()
+	_, _, err := n.As("pay").Put(ctx, "a", configOf("a", 1))
+	task.opening.Done()
+	if err == nil {
+		t.Fatal("another owner has taken the name of a task that is still stopping")
+	}
+	c.expect(c.putAs("pay", "a", 1), "400 The name a has offsets")
+}
+
+// hookedRunner is a Runner that plans one task too many, and calls a function while it reads offsets.
+type hookedRunner struct {
+	Runner
+	whileReading func()
+}
+
+func (r hookedRunner) Plan(ctx context.Context, config map[string]string) ([]map[string]string, time.Duration, error) {
+	tasks, refresh, err := r.Runner.Plan(ctx, config)
+	return append(tasks, map[string]string{}), refresh, err
+}
+
+func (r hookedRunner) Offsets(context.Context, map[string]string) ([]Offset, error) {
+	r.whileReading()
+	return []Offset{{Partition: map[string]any{"table": "cards"}}}, nil
+}
+
+// hook replaces the runner of a worker that has no connector yet.
+func (c *cluster) hook(whileReading func()) {
+	n := c.nodes[0]
+	c.must(n.onLoop(func(*loop) { n.Runner = hookedRunner{Runner: n.Runner, whileReading: whileReading} }))
+}
+
+func TestOwnedConnectorCannotPlanMoreThanItsTasksMax(t *testing.T) {
+	c := newStandaloneWithOwners(t)
+	c.hook(nil)
+	c.put("plain", 1)
+	c.awaitStates("plain", Running, Running, Running)
+	c.expect(c.putAs("shop", "a", 1), "owner=shop ")
+	c.awaitStates("a", Failed)
+}
+
+func TestOffsetsAreNotShownIfTheConnectorChangedHandsWhileTheyWereRead(t *testing.T) {
+	c := newStandaloneWithOwners(t)
+	c.hook(func() { c.expect(c.putAs("", "a", 1, confine.OwnerKey, "pay"), "owner=pay ") })
+	c.expect(c.putAs("shop", "a", 1), "owner=shop ")
+	offsets, err := c.nodes[0].As("shop").Offsets(c.ctx, "a")
+	c.expect(fmt.Sprint(offsets, statusOf(err)), "[] 404")
 }
