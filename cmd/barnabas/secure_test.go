@@ -38,7 +38,7 @@ func freeNodePorts(t *testing.T, n int) int {
 func TestSecureClusterStartsWithThePrintedCommands(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	port := freeNodePorts(t, 4)
+	port := freeNodePorts(t, 5) // the last are for the services
 	setup := startProgram(t, nil, "secure", "--dir", dir, "--nodes", "4", "--port", fmt.Sprint(port))
 	if code := setup.exitCode(t); code != 0 {
 		t.Fatalf("exit code %d: %s", code, setup)
@@ -49,6 +49,10 @@ func TestSecureClusterStartsWithThePrintedCommands(t *testing.T) {
 		args := strings.Fields(strings.ReplaceAll(command[1], "'", ""))
 		if args[0] == "topics" {
 			awaitOutput(t, servers, "broker-api-versions"+admin, `(?s)(\(id: .*){4}`)
+		}
+		if args[0] == "secure" {
+			useServices(t, dir, append(args, "--port", fmt.Sprint(port+400)))
+			continue
 		}
 		if p := startProgram(t, nil, args...); args[0] != "server" && p.exitCode(t) != 0 {
 			t.Fatalf("%s: %s", command[1], p)

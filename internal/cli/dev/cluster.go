@@ -65,6 +65,8 @@ type cluster struct {
 	tiering     tiering
 	demo        demoMode
 	backup      bool
+	// logins is not stored.
+	logins logins
 }
 
 func (c *cluster) nodeDir(id int) string    { return filepath.Join(c.dir, fmt.Sprintf("node-%d", id)) }

@@ -18,6 +18,7 @@ import (
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/secure"
 	"barnabas/internal/clientkit/cloudclient"
+	"barnabas/internal/clientkit/serviceacl"
 	"barnabas/internal/httpd"
 )
 
@@ -85,16 +86,14 @@ func (c *cluster) enableDemo() error {
 }
 
 // registrySettings returns the keys of a converter that reach the registry at url.
-func (c *cluster) registrySettings(url string) (map[string]string, error) {
+func (c *cluster) registrySettings(url string) map[string]string {
 	settings := map[string]string{"schema.registry.url": url}
-	if !c.secure {
-		return settings, nil
+	if c.secure {
+		settings["basic.auth.credentials.source"] = "USER_INFO"
+		settings["basic.auth.user.info"] = serviceacl.Connect + ":" + c.logins.Passwords[serviceacl.Connect]
+		settings["schema.registry.ssl.truststore.location"] = c.security().File(secure.TrustFile)
 	}
-	login, err := c.httpLogin()
-	settings["basic.auth.credentials.source"] = "USER_INFO"
-	settings["basic.auth.user.info"] = login
-	settings["schema.registry.ssl.truststore.location"] = c.security().File(secure.TrustFile)
-	return settings, err
+	return settings
 }
 
 // demo is the demonstration of one run.
@@ -111,10 +110,8 @@ func (c *cluster) prepareDemo(registry service) *demo {
 	if c.demo == demoOff {
 		return nil
 	}
-	settings, err := c.registrySettings(registry.url)
-	if err == nil {
-		err = os.WriteFile(filepath.Join(c.dir, demoFile), properties.Store(settings, time.Now()), 0o600)
-	}
+	settings := c.registrySettings(registry.url)
+	err := os.WriteFile(filepath.Join(c.dir, demoFile), properties.Store(settings, time.Now()), 0o600)
 	return &demo{cluster: c, registryKeys: sorting.Keys(settings), err: err}
 }
 
@@ -161,7 +158,7 @@ func (d *demo) create(ctx context.Context, kafka client.Properties, workerURL st
 		}
 	}
 	// The connectors store offsets every second. A segment of the default size would collect them for a week.
-	return admin.AlterConfigs(ctx, client.ConfigChanges{client.TopicConfigs(workerTopic("offset")): {client.Set("segment.bytes", demoSegmentBytes)}})
+	return admin.AlterConfigs(ctx, client.ConfigChanges{client.TopicConfigs(secure.WorkerTopic("offset")): {client.Set("segment.bytes", demoSegmentBytes)}})
 }
 
 func (d *demo) connectorConfig(s demoStream) map[string]string {

@@ -188,7 +188,10 @@ func run(ctx context.Context, a arguments, plugins []connect.Plugin, stdout io.W
 	s := newSupervisor(c, l.start, stdout)
 	s.startServices = func() []service { return startServices(ctx, c, plugins) }
 	if slices.Contains(a.given, "kafka-only") {
-		s.startServices = func() []service { return c.startBackup(ctx) }
+		s.startServices = func() []service {
+			c.createLogins(ctx)
+			return c.startBackup(ctx)
+		}
 	}
 	return s.run(ctx)
 }

@@ -12,6 +12,7 @@
 //	remote/                    with --tiered, the store of tiered topics
 //	backup/                    with --backup, the store of the backup
 //	security/                  with --secure, the files of package secure; profile.properties is rewritten at every start
+//	owners/USER/               with --secure, the files and secrets of a user's connectors
 //	demo.properties            with --demo, how its connectors reach the registry; rewritten at every start
 //	NAME.log                   the log of each service
 //

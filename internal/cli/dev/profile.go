@@ -7,20 +7,20 @@ import (
 // profileFile returns the file of a secure cluster from which "barnabas profile create" makes a profile.
 func (c *cluster) profileFile() string { return c.security().File(secure.ProfileFile) }
 
-// writeProfileFile writes that file at each start, because the registry does not always get the same port.
+// writeProfileFile writes that file at each start, because the services do not always get the same ports.
 func (s *supervisor) writeProfileFile() {
 	if !s.cluster.secure {
 		return
 	}
-	if err := s.cluster.security().WriteProfile(s.registryURL()); err != nil {
+	if err := s.cluster.security().WriteProfile(s.urlOf(registryName), s.urlOf(workerName)); err != nil {
 		s.reportf("cannot write %s: %v", s.cluster.profileFile(), err)
 	}
 }
 
-// registryURL returns "" if no registry runs.
-func (s *supervisor) registryURL() string {
+// urlOf returns "" if the service does not run.
+func (s *supervisor) urlOf(name string) string {
 	for _, service := range s.services {
-		if service.name == "schema-registry" {
+		if service.name == name {
 			return service.url
 		}
 	}
@@ -29,11 +29,15 @@ func (s *supervisor) registryURL() string {
 
 // profileOptions returns the options of "barnabas profile create" for the cluster with these brokers.
 func (s *supervisor) profileOptions(servers string) string {
-	switch {
-	case s.cluster.secure:
+	if s.cluster.secure {
 		return "--command-config " + s.cluster.profileFile()
-	case s.registryURL() == "":
-		return "-b " + servers
 	}
-	return "-b " + servers + " --registry " + s.registryURL()
+	options := "-b " + servers
+	if url := s.urlOf(registryName); url != "" {
+		options += " --registry " + url
+	}
+	if url := s.urlOf(workerName); url != "" {
+		options += " --connect " + url
+	}
+	return options
 }

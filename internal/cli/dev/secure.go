@@ -7,10 +7,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
-	"barnabas/internal/base/properties"
 	"barnabas/internal/cli/secure"
+	"barnabas/internal/clientkit/serviceacl"
 )
 
 // certificateDays is long, because nothing renews a dev cluster's certificates.
@@ -41,52 +40,30 @@ func (c *cluster) createCredentials() error {
 	return c.security().Create(slices.Repeat([]string{"127.0.0.1"}, c.nodes), c.join(func(id int) string { return address(c.clientPort(id)) }), certificateDays)
 }
 
-// secureService adds TLS and authentication to the properties of a service. The registry, the
-// worker, the backup and the demonstration log in to Kafka as admin, and the proxy and the console as their users.
+// secureService adds TLS and authentication to the properties of a service.
 func (c *cluster) secureService(name string, p map[string]string) error {
-	dir := c.security()
-	// copyFile copies the properties of a client, but not its addresses, once for each prefix.
-	copyFile := func(file string, prefixes ...string) error {
-		list, err := properties.Read(dir.File(file))
-		for key, value := range properties.Map(list) {
-			for _, prefix := range prefixes {
-				if !strings.HasPrefix(key, "bootstrap.") {
-					p[prefix+key] = value
-				}
-			}
-		}
-		return err
-	}
+	l := c.logins
 	switch name {
-	case "schema-registry":
-		maps.Copy(p, dir.HTTPSettings(1))
-		return copyFile(secure.ClientFile, "kafkastore.")
-	case backupName:
-		maps.Copy(p, dir.HTTPSettings(1))
-		return copyFile(secure.ClientFile, "client.")
-	case demoName:
-		return copyFile(secure.ClientFile, "")
-	case "rest-proxy":
-		p["ssl.keystore.location"] = dir.NodeFile(1, secure.KeyStoreFile)
-		p["authentication.method"] = "KAFKA"
-		err := errors.Join(copyFile(secure.ClientFile, "client."), copyFile(secure.HTTPClientFile, "schema.registry."))
-		delete(p, "client.sasl.jaas.config")
-		return err
-	case "console":
-		p["ssl.keystore.location"] = dir.NodeFile(1, secure.KeyStoreFile)
-		for _, prefix := range []string{"schema.registry.", "connect.", "admin.listener."} {
-			p[prefix+"ssl.truststore.location"] = dir.File(secure.TrustFile)
-		}
+	case registryName:
+		maps.Copy(p, l.Registry())
+	case workerName:
+		maps.Copy(p, l.Worker())
+	case proxyName:
+		maps.Copy(p, l.Proxy())
+	case consoleName:
+		maps.Copy(p, l.Console())
 		if p["backup.url"] != "" {
-			p["backup.ssl.truststore.location"] = dir.File(secure.TrustFile)
+			p["backup.ssl.truststore.location"] = l.TrustStore
 		}
-		err := copyFile(secure.ClientFile, "client.")
-		delete(p, "client.sasl.jaas.config")
-		return err
+	case backupName:
+		// Like a node's admin listener, it serves only the operator, and does so while Kafka is down.
+		maps.Copy(p, c.security().HTTPSettings(1))
+		maps.Copy(p, l.Client("client.", serviceacl.Backup))
+	case demoName:
+		maps.Copy(p, l.Client("", demoUser))
 	}
-	p["rest.extension.classes"] = "org.apache.kafka.connect.rest.basic.auth.extension.BasicAuthSecurityRestExtension"
-	p["authentication.users.file"] = dir.NodeFile(1, secure.UsersFile)
-	p["listeners.https.ssl.keystore.location"] = dir.NodeFile(1, secure.KeyStoreFile)
-	p["listeners.https.ssl.truststore.location"] = dir.File(secure.TrustFile)
-	return copyFile(secure.ClientFile, "", "producer.", "consumer.", "admin.")
+	if p["schema.registry.url"] == "" {
+		delete(p, "schema.registry.ssl.truststore.location")
+	}
+	return l.err
 }

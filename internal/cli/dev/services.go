@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"os"
 	"path/filepath"
@@ -13,6 +14,8 @@ import (
 
 	"barnabas/connect"
 	"barnabas/internal/base/version"
+	"barnabas/internal/cli/secure"
+	"barnabas/internal/clientkit/serviceacl"
 	"barnabas/internal/connect/localfs"
 	"barnabas/internal/connect/worker"
 	"barnabas/internal/httpd"
@@ -29,6 +32,16 @@ const (
 	serviceStartTimeout = 30 * time.Second
 )
 
+// The names of the services, and of their logs.
+const (
+	registryName = "schema-registry"
+	proxyName    = "rest-proxy"
+	workerName   = "connect"
+	consoleName  = "console"
+)
+
+const workerGroup = "connect-dev"
+
 // service is an HTTP service, or the demonstration, inside the barnabas dev process.
 type service struct {
 	name string
@@ -42,18 +55,23 @@ type service struct {
 // startServices starts the schema registry, the REST proxy, the Connect worker, the backup, the console and the demonstration.
 // The cluster stays useful without them, so a failure is only reported.
 func startServices(ctx context.Context, c *cluster, plugins []connect.Plugin) []service {
+	users := []string{serviceacl.Registry, serviceacl.Connect, serviceacl.ConnectOwners}
+	if c.demo != demoOff {
+		users = append(users, demoUser)
+	}
+	c.createLogins(ctx, users...)
 	servers := c.join(func(id int) string { return address(c.clientPort(id)) })
-	schemas := c.startService(ctx, "schema-registry", registry.Run, map[string]string{
+	schemas := c.startService(ctx, registryName, registry.Run, map[string]string{
 		"listeners": c.serviceListener(registry.DefaultPort, 4), "kafkastore.bootstrap.servers": servers})
-	proxy := c.startService(ctx, "rest-proxy", restproxy.Run, map[string]string{
+	proxy := c.startService(ctx, proxyName, restproxy.Run, map[string]string{
 		"listeners": c.serviceListener(restproxy.DefaultPort, 5), "bootstrap.servers": servers, "schema.registry.url": schemas.url})
 	demo := c.prepareDemo(schemas)
-	worker := c.startService(ctx, "connect", func(ctx context.Context, properties map[string]string, env httpd.Environment) error {
+	worker := c.startService(ctx, workerName, func(ctx context.Context, properties map[string]string, env httpd.Environment) error {
 		// The worker joins its group in the background. Requests wait for that.
 		env.Listening = env.Ready
 		env.Ready = func([]string) {}
 		return worker.RunDistributed(ctx, plugins, properties, env)
-	}, c.workerProperties(servers))
+	}, c.workerProperties(servers, schemas.url))
 	services := []service{schemas, proxy, worker}
 	web := map[string]string{
 		"listeners": c.serviceListener(console.DefaultPort, 7), "bootstrap.servers": servers, "schema.registry.url": schemas.url, "connect.url": worker.url}
@@ -61,24 +79,18 @@ func startServices(ctx context.Context, c *cluster, plugins []connect.Plugin) []
 		services = append(services, backup)
 		web["backup.url"] = backup.url
 	}
-	services = append(services, c.startService(ctx, "console", console.Run, web))
+	services = append(services, c.startService(ctx, consoleName, console.Run, web))
 	if demo != nil {
 		services = append(services, demo.start(ctx, servers, schemas, worker))
 	}
 	return services
 }
 
-// workerTopic returns the name of the worker's config, offset or status topic.
-func workerTopic(kind string) string { return "_connect-" + kind }
-
-func (c *cluster) workerProperties(servers string) map[string]string {
-	const json = "org.apache.kafka.connect.json.JsonConverter"
-	p := map[string]string{"listeners": c.serviceListener(worker.DefaultPort, 6), "bootstrap.servers": servers, "group.id": "connect-dev",
-		"key.converter": json, "value.converter": json, "config.providers": "env,file", "offset.flush.interval.ms": "1000",
-		"offset.storage.partitions": "1", "status.storage.partitions": "1", "scheduled.rebalance.max.delay.ms": "0", localfs.Key: "."}
-	for _, topic := range []string{"config", "offset", "status"} {
-		p[topic+".storage.topic"] = workerTopic(topic)
-	}
+func (c *cluster) workerProperties(servers, registryURL string) map[string]string {
+	p := secure.WorkerSettings(workerGroup)
+	maps.Copy(p, map[string]string{"listeners": c.serviceListener(worker.DefaultPort, 6), "bootstrap.servers": servers,
+		"schema.registry.url": registryURL, "config.providers": "env,file", "offset.flush.interval.ms": "1000",
+		"offset.storage.partitions": "1", "status.storage.partitions": "1", "scheduled.rebalance.max.delay.ms": "0", localfs.Key: "."})
 	return p
 }
 

@@ -11,11 +11,9 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"strings"
 	"time"
 
 	"barnabas/internal/base/httpclient"
-	"barnabas/internal/base/properties"
 	"barnabas/internal/base/retry"
 	"barnabas/internal/cli/secure"
 )
@@ -24,14 +22,8 @@ import (
 type workerClient struct {
 	url  string
 	http *http.Client
-	// login is "user:password", or empty.
-	login string
-}
-
-// httpLogin returns the "user:password" of a secure cluster's services.
-func (c *cluster) httpLogin() (string, error) {
-	list, err := properties.Read(c.security().File(secure.HTTPClientFile))
-	return properties.Map(list)["basic.auth.user.info"], err
+	// password is that of demoUser, or empty.
+	password string
 }
 
 func (c *cluster) newWorkerClient(url string) (*workerClient, error) {
@@ -46,10 +38,7 @@ func (c *cluster) newWorkerClient(url string) (*workerClient, error) {
 		if !options.TLS.RootCAs.AppendCertsFromPEM(trusted) {
 			return nil, fmt.Errorf("%s holds no certificate", c.security().File(secure.TrustFile))
 		}
-		w.login, err = c.httpLogin()
-		if err != nil {
-			return nil, err
-		}
+		w.password = c.logins.Passwords[demoUser]
 	}
 	w.http = httpclient.New(options)
 	return w, nil
@@ -78,8 +67,8 @@ func (w *workerClient) put(ctx context.Context, path string, body []byte) (statu
 		return 0, nil, err
 	}
 	request.Header.Set("Content-Type", "application/json")
-	if user, password, found := strings.Cut(w.login, ":"); found {
-		request.SetBasicAuth(user, password)
+	if w.password != "" {
+		request.SetBasicAuth(demoUser, w.password)
 	}
 	response, err := w.http.Do(request)
 	if err != nil {

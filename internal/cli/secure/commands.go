@@ -45,10 +45,18 @@ derived from the first node's. It prints the commands that start the node.`, Opt
 Writes a client certificate for the principal User:CN=NAME, with its client properties. The
 listeners CONTROLLER and INTERNAL accept it, and ACLs say what it may do.`, Options: flags(
 			valued("name", "name", "", "The certificate's common name: letters, digits, '.', '_' and '-'."))},
+		{Name: "add-services", run: addServices, usage: `--dir DIR [--hosts HOST,...] [--port PORT]
+
+Writes the directory services, with a certificate and the properties of a schema registry, a
+Connect worker, a REST proxy and the console. They accept Kafka's users and follow their ACLs.
+The cluster must be running, because the command creates the services' own users in it.`, Options: flags(
+			valued("hosts", "list", "", "The names in the services' certificate. Clients use the first. (default: the first node's)"),
+			valued("port", "port", "8080", "The console's port. The registry uses + 1, the proxy + 2 and the worker + 3."),
+			valued("command-config", "file", "", "The client properties of an administrator. (default: admin.properties in --dir)"))},
 		{Name: "renew", run: renew, usage: `--dir DIR [--id N [--host HOST]]
 
-Gives every node and client in the directory a new key and certificate, with the same subject,
-names and authority. A running node loads the new file by itself.`, Options: flags(
+Gives the nodes, clients and services in the directory a new key and certificate, with the same
+subject, names and authority. A running node loads the new file by itself.`, Options: flags(
 			valued("id", "number", "", "Renew only this node's certificate."),
 			valued("host", "name", "", "With --id: a further DNS name or IP address for the certificate."))},
 		{Name: "change-authority", run: changeAuthority, usage: `--dir DIR --step trust|issue|retire

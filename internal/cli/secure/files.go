@@ -44,10 +44,13 @@ func (d Dir) NodeFile(id int, name string) string {
 	return filepath.Join(string(d), fmt.Sprint("node-", id), name)
 }
 
+// InternalOffset is added to a node's client port to give that of its listener INTERNAL.
+const InternalOffset = 2
+
 // Listeners returns the value of listeners for a node with the given client port.
 func Listeners(host string, port int, controller bool) string {
 	at := func(offset int) string { return net.JoinHostPort(host, strconv.Itoa(port+offset)) }
-	list := "CLIENT://" + at(0) + ",INTERNAL://" + at(2)
+	list := "CLIENT://" + at(0) + ",INTERNAL://" + at(InternalOffset)
 	if controller {
 		list += ",CONTROLLER://" + at(1)
 	}

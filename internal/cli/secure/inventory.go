@@ -23,9 +23,9 @@ const (
 	serverFile         = "server.properties"
 )
 
-// holder is a node or a client with a directory in a Dir.
+// holder is a node, a client or the services, with a directory in a Dir.
 type holder struct {
-	id                   int // 0 for a client
+	id                   int // 0 unless it is a node
 	keyStore, trustStore string
 	certificate          *x509.Certificate
 }
@@ -50,6 +50,8 @@ func (d Dir) holders() ([]holder, error) {
 			h.keyStore = sub.File(KeyStoreFile)
 		case kind == "client" && name != "":
 			h.keyStore = sub.File(clientKeyStoreFile)
+		case entry.Name() == servicesDir:
+			h.keyStore = sub.File(servicesKeyStoreFile)
 		default:
 			continue
 		}

@@ -5,10 +5,12 @@
 //
 //	secure.go     the command line, and the configuration of nodes
 //	files.go      the certificates, the administrator, and the settings that use them
-//	profile.go    the file from which a profile of barnabas dev --secure is made
+//	services.go   the settings and the users of the HTTP services
+//	profile.go    the file from which a profile is made
 //	commands.go   the command lines of the subcommands, which work on an existing directory
 //	inventory.go  the certificates and authorities of such a directory
 //	add.go        add-node and add-client
+//	add_services.go  add-services
 //	renew.go      renew and change-authority
 //	write.go      atomic changes of files
 package secure
@@ -33,7 +35,7 @@ import (
 )
 
 const about = `Usage: barnabas secure --dir DIR [--hosts HOST,HOST,... | --nodes N] [--port PORT]
-       barnabas secure add-node|add-client|renew|change-authority --dir DIR ...
+       barnabas secure add-node|add-client|add-services|renew|change-authority --dir DIR ...
 
 Writes the files of a new cluster with TLS, SCRAM and ACLs: a certificate authority, a
 certificate and server.properties for each node, the user admin, and that user's client
@@ -293,8 +295,12 @@ Then create a topic, and a user who may write to it:
   barnabas configs %[1]s --alter --entity-type users --entity-name alice --add-config 'SCRAM-SHA-512=[password=CHOOSE-ONE]'
   barnabas acls %[1]s --add --allow-principal User:alice --producer --topic orders
 
+This creates the users and the files of a schema registry, Connect, a REST proxy and the console:
+
+  barnabas secure add-services --dir %[3]s
+
 The certificates expire in %[2]d days. Keep this directory: "barnabas secure renew" and "barnabas secure add-node" need it.
-`, admin, p.days)
+`, admin, p.days, shellWord(string(p.dir)))
 }
 
 // shellWord quotes text if a shell would not take it as it is.
