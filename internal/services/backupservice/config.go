@@ -13,6 +13,7 @@ import (
 	"barnabas/internal/backup"
 	"barnabas/internal/httpd"
 	"barnabas/internal/remotelog/bucket"
+	"barnabas/internal/services/access"
 )
 
 // DefaultPort is the port of the default listener.
@@ -26,6 +27,8 @@ type connections struct {
 	http   httpd.Config
 	client client.Properties
 	store  bucket.Config
+	// callers is set with authentication.method=KAFKA.
+	callers access.Brokers
 }
 
 type config struct {
@@ -67,7 +70,11 @@ func newSettings(properties map[string]string) *httpd.Settings {
 }
 
 func readConnections(s *httpd.Settings, defaultPort int, clientID string, log *slog.Logger) connections {
-	return connections{http: httpd.ReadConfig(s, defaultPort), client: readClient(s, clientID), store: readStore(s, log)}
+	c := connections{http: httpd.ReadConfigWith(s, defaultPort, access.Method), client: readClient(s, clientID), store: readStore(s, log)}
+	if c.http.Authentication.ByService {
+		c.callers = access.ReadConfig(s, c.client).Callers
+	}
+	return c
 }
 
 func readClient(s *httpd.Settings, clientID string) client.Properties {

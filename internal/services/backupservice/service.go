@@ -52,13 +52,13 @@ func Run(ctx context.Context, open objectstore.Opener, properties map[string]str
 	runner := backup.New(c.options)
 	defer runner.Close()
 	s := &service{status: runner.Status, now: time.Now, store: c.store.String(), interval: c.options.Interval, started: time.Now()}
-	server, err := httpd.Start(c.http, s.describe(env.Version), env.Log)
+	urls, stop, err := c.listen(s.describe(env.Version), env.Log)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, server.Close()) }()
+	defer func() { err = errors.Join(err, stop()) }()
 	env.Log.Info("backing up", "store", s.store, "interval", c.options.Interval, "retention", c.options.Retention)
-	env.Ready(server.URLs())
+	env.Ready(urls)
 	return s.runRounds(ctx, runner, env.Log)
 }
 

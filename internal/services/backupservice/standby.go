@@ -47,13 +47,13 @@ func RunStandby(ctx context.Context, open objectstore.Opener, properties map[str
 	defer options.Backup.Close()
 	follower := standby.New(options)
 	s := &standbyService{status: follower.Status, now: time.Now, store: c.store.String(), interval: options.Interval, started: time.Now()}
-	server, err := httpd.Start(c.http, s.describe(env.Version), env.Log)
+	urls, stop, err := c.listen(s.describe(env.Version), env.Log)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, server.Close()) }()
+	defer func() { err = errors.Join(err, stop()) }()
 	env.Log.Info("following a backup", "store", s.store, "interval", options.Interval, "deleted.topics.retention", options.DeletedRetention)
-	env.Ready(server.URLs())
+	env.Ready(urls)
 	return follower.Run(ctx)
 }
 
