@@ -105,6 +105,9 @@ external:
   bootstrap: {}
   # By id, as in {"0": {host: a.example.com}}.
   brokers: {}
+  # Outside addresses of these two services. Each also takes the values of bootstrap.
+  schemaRegistry: {enabled: false}
+  connect: {enabled: false}
 
 # TLS, logins and ACLs for the nodes and all services: docs/operate/kubernetes-security.md.
 security:
@@ -114,6 +117,8 @@ security:
   certificateSecret: ""
   # A Secret whose keys are users and whose values are their passwords. The chart's own users get generated ones by default.
   passwordSecret: ""
+  # For each user, a Secret that only its connectors can read, as in {shop: shop-connectors}: docs/operate/kubernetes-teams.md.
+  connectorSecrets: {}
   # Of the pod that keeps the Secrets.
   podAnnotations: {}
   podLabels: {}
@@ -145,7 +150,7 @@ prometheusRule:
 #   probeScheme: HTTP
 #   resources: {}       The default limit of memory is 1Gi for Connect, the backup and the standby, and 512Mi for the others.
 #   allowFrom: []       NetworkPolicy peers that may connect, besides the release's own pods. Unless it
-#                       is set, all pods of the namespace may connect to the registry and the proxy.
+#                       is set, all pods of the namespace may connect to the registry, the proxy and a secured Connect.
 connect:
   enabled: false
 schemaRegistry:

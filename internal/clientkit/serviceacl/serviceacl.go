@@ -10,14 +10,16 @@ import (
 	"barnabas/internal/security/preset"
 )
 
-// The users. The REST proxy and the console have none, because they log in as their callers.
+// The users. The console has none, because it logs in as its visitors.
 const (
 	Registry = preset.ServicePrefix + "schema-registry"
 	Connect  = preset.ServicePrefix + "connect"
 	// ConnectOwners is a worker's second login, for the connectors that have an owner.
 	ConnectOwners = preset.ServicePrefix + "connect-owners"
-	Backup        = preset.ServicePrefix + "backup"
-	Standby       = preset.ServicePrefix + "standby"
+	// Proxy is the registry's login of a REST proxy that does not pass on those of its callers.
+	Proxy   = preset.ServicePrefix + "rest-proxy"
+	Backup  = preset.ServicePrefix + "backup"
+	Standby = preset.ServicePrefix + "standby"
 )
 
 // Names say what the registry and Connect store in Kafka. Those of a service that is not used may be empty.
@@ -56,6 +58,11 @@ func (n Names) Of(user string) []client.ACL {
 		l.allow("GROUP", "*", "READ", "DELETE") // a sink can choose its group
 		l.allowPrefix("TRANSACTIONAL_ID", n.ConnectGroup+"-", "WRITE")
 		n.denyServices(l)
+	case Proxy:
+		l.allow("TOPIC", "*", "WRITE") // to register the schemas of any topic
+		for _, topic := range append(slices.Clone(n.ConnectTopics), n.RegistryTopic) {
+			l.deny("TOPIC", topic, "ALL")
+		}
 	case Backup:
 		l.allow("CLUSTER", security.ClusterName, "DESCRIBE", "DESCRIBE_CONFIGS")
 		l.allow("TOPIC", "*", "READ", "DESCRIBE_CONFIGS")

@@ -15,21 +15,12 @@ import (
 	"barnabas/client"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/clientkit/cloudclient"
-	"barnabas/internal/clientkit/serviceacl"
 	"barnabas/internal/security/preset"
 	"barnabas/internal/security/scram"
 )
 
 // kafkaTimeout bounds the requests to Kafka of one round.
 const kafkaTimeout = 10 * time.Second
-
-// kafkaServices returns the services with a user in Kafka. The proxy and the console log in as their callers.
-func kafkaServices() []string { return []string{connect, registry, backup, standby} }
-
-func (c config) aclsOf(service string) []client.ACL {
-	names := serviceacl.Names{RegistryTopic: c.registryTopic, RegistryGroup: c.registryGroup, ConnectGroup: c.connectGroup, ConnectTopics: c.connectTopics}
-	return names.Of(loginOf(service))
-}
 
 // nodeClient returns the properties of a client that logs in as a node.
 func (c config) nodeClient(keyStore, trust []byte) client.Properties {
@@ -43,9 +34,9 @@ func (c config) nodeClient(keyStore, trust []byte) client.Properties {
 		"ssl.truststore.type": "PEM", "ssl.truststore.certificates": string(trust)}
 }
 
-// syncAccess gives Kafka the users of passwords and the ACLs of the services. It deletes the removed
-// users and those of the services that are off.
-func (k *keeper) syncAccess(ctx context.Context, connection client.Properties, passwords logins, removed []string) (err error) {
+// syncAccess gives Kafka the users of a round and the ACLs of the services. It deletes the removed
+// users and those that no service needs.
+func (k *keeper) syncAccess(ctx context.Context, connection client.Properties, r round, removed []string) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, kafkaTimeout)
 	defer cancel()
 	admin, err := cloudclient.NewAdmin(connection, client.Logger(slog.New(slog.DiscardHandler)))
@@ -53,29 +44,21 @@ func (k *keeper) syncAccess(ctx context.Context, connection client.Properties, p
 		return err
 	}
 	defer func() { err = errors.Join(err, admin.Close()) }()
+	// A service that can log in before it has its rights would fail instead of waiting.
+	if err := k.syncACLs(ctx, admin, r); err != nil {
+		return err
+	}
+	passwords := r.logins
 	users := passwords.people()
 	for _, service := range kafkaServices() {
-		if !k.has(service) {
+		if k.needsUser(service, r) {
+			users = append(users, loginOf(service))
+		} else {
 			removed = append(slices.Clip(removed), loginOf(service))
-			continue
-		}
-		users = append(users, loginOf(service))
-		// A service that can log in before it has its rights would fail instead of waiting.
-		if err := k.addMissingACLs(ctx, admin, service); err != nil {
-			return err
 		}
 	}
 	k.saltKey = []byte(connection["ssl.keystore.key"])
 	return errors.Join(k.syncMarks(ctx, admin, users, removed), k.syncUsers(ctx, admin, users, passwords, removed))
-}
-
-func (k *keeper) addMissingACLs(ctx context.Context, admin *client.Admin, service string) error {
-	existing, err := admin.DescribeACLs(ctx, client.ACLFilter{ResourceType: "ANY", PatternType: "ANY", Principal: new("User:" + loginOf(service)), Operation: "ANY", Permission: "ANY"})
-	missing := slices.DeleteFunc(k.aclsOf(service), func(acl client.ACL) bool { return slices.Contains(existing, acl) })
-	if err != nil || len(missing) == 0 {
-		return err
-	}
-	return admin.CreateACLs(ctx, missing...)
 }
 
 // syncUsers sets each password that this process has not set yet, because Kafka does not reveal which it has.

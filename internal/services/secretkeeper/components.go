@@ -3,13 +3,9 @@ package secretkeeper
 import (
 	"context"
 	"errors"
-	"net"
-	"os"
-	"path/filepath"
 	"slices"
 	"time"
 
-	"barnabas/internal/base/vfs"
 	"barnabas/internal/security/preset"
 )
 
@@ -19,9 +15,13 @@ const (
 	trustFile  = "ca.crt"
 	serverFile = "server.pem"
 	usersFile  = "users.properties"
+	// metricsUsersFile replaces usersFile in a service that uses Kafka's logins.
+	metricsUsersFile = "metrics-users.properties"
 	// jaasKey is a service's sasl.jaas.config, and userInfoKey its basic.auth.user.info for the registry.
 	jaasKey     = "sasl.jaas.config"
 	userInfoKey = "basic.auth.user.info"
+	// ownersPrefix begins these two keys for Connect's second login.
+	ownersPrefix = "owners."
 
 	// nodesTrustFile verifies nodeFile, which nodes show each other.
 	nodesTrustFile = "nodes-ca.crt"
@@ -37,7 +37,9 @@ type round struct {
 	issuers
 	logins  logins
 	outside outside
-	now     time.Time
+	// outdated is the result of readOutdated.
+	outdated []string
+	now      time.Time
 }
 
 // keepNodes keeps the nodes' Secret, and returns its content.
@@ -62,68 +64,39 @@ func (k *keeper) keepNodes(ctx context.Context, r round) (content entries, err e
 	return content, err
 }
 
-// keepService keeps a service's Secret, which has only what that service needs.
-func (k *keeper) keepService(ctx context.Context, service string, r round) error {
-	id := identity{name: k.name + "-" + service, hosts: append(k.allNames(k.name+"-"+service), "localhost", "127.0.0.1")}
-	user := loginOf(service)
-	return k.changeSecret(ctx, k.secretOf(service), func(data entries) (err error) {
+// keepService keeps a service's Secret, which has only what that service needs, and returns its content.
+func (k *keeper) keepService(ctx context.Context, service string, r round) (content entries, err error) {
+	inside := append(k.allNames(k.name+"-"+service), "localhost", "127.0.0.1")
+	id := identity{name: k.name + "-" + service, hosts: slices.Concat(inside, r.outside.services[service].hosts), keepsHosts: true}
+	err = k.changeSecret(ctx, k.secretOf(service), func(data entries) (err error) {
 		data[trustFile] = r.trust
-		if service != proxy && service != console { // Kafka checks their users
-			data[usersFile] = r.logins.usersFile(service)
+		k.setUsers(data, service, r)
+		for key, login := range r.logins.variablesOf(service) {
+			if len(data[key]) > 0 && string(data[key]) != login {
+				data[restartKey] = []byte(r.now.UTC().Format(time.RFC3339))
+			}
+			data[key] = []byte(login)
 		}
-		if slices.Contains(kafkaServices(), service) {
-			data[jaasKey] = []byte(preset.ClientSettings("", user, r.logins[user])[jaasKey])
-		}
-		if service == connect || service == proxy {
-			data[userInfoKey] = []byte(user + ":" + r.logins[user])
+		if slices.Contains([]string{registry, proxy, connect}, service) && k.mayStart(service, r) {
+			data[startKey] = []byte("true")
 		}
 		data[serverFile], err = r.keepServerCertificate(data[serverFile], id, r.now)
+		content = data
 		return err
 	})
+	return content, err
 }
 
-// keepClients keeps the Secrets for applications, people and Prometheus.
-func (k *keeper) keepClients(ctx context.Context, r round) error {
-	profiles := entries{}
-	for _, user := range r.logins.people() {
-		profiles[user+".properties"] = preset.FormatProperties(r.profile(k.bootstrap(), user))
-		if r.outside.bootstrap != "" {
-			profiles[user+".external.properties"] = preset.FormatProperties(r.profile(r.outside.bootstrap, user))
-		}
+// setUsers gives a service's Secret the files of users that its pods mount.
+func (k *keeper) setUsers(data entries, service string, r round) {
+	if service == proxy || service == console { // they have only Kafka's users
+		return
 	}
-	scraper := entries{"username": []byte(loginOf(metrics)), "password": []byte(r.logins[loginOf(metrics)])}
-	return errors.Join(
-		k.replaceSecret(ctx, k.trustSecret(), entries{trustFile: r.trust}),
-		k.replaceSecret(ctx, k.secretOf(metrics), scraper),
-		k.replaceSecret(ctx, k.profilesSecret(), profiles))
-}
-
-func (c config) bootstrap() string { return net.JoinHostPort(c.fullName(c.name), clientPort) }
-
-// profile returns client properties that need no other file.
-func (r round) profile(servers, user string) map[string]string {
-	settings := preset.ClientSettings(servers, user, r.logins[user])
-	settings["ssl.truststore.certificates"] = string(r.trust)
-	return settings
-}
-
-// writeAdminFiles lets commands in the keeper's pod, whose BARNABAS_CONFIG_DIR is dir, act as the administrator.
-func (k *keeper) writeAdminFiles(r round) error {
-	web := preset.HTTPClientSettings(filepath.Join(k.dir, trustFile), preset.Admin, r.logins[preset.Admin])
-	profile := r.profile(k.bootstrap(), preset.Admin)
-	if k.has(registry) {
-		profile["schema.registry.url"] = "https://" + net.JoinHostPort(k.fullName(k.name+"-"+registry), registryPort)
-		for key, value := range web {
-			profile["schema.registry."+key] = value
-		}
+	delete(data, usersFile)
+	if k.hasOwnLogins(service, r) {
+		data[usersFile] = r.logins.usersFile(service)
 	}
-	files := entries{trustFile: r.trust, "admin-http.properties": preset.FormatProperties(web), "profiles/admin.properties": preset.FormatProperties(profile)}
-	err := os.MkdirAll(filepath.Join(k.dir, "profiles"), 0o700)
-	for name, content := range files {
-		path := filepath.Join(k.dir, name)
-		if old, readErr := os.ReadFile(path); readErr != nil || !slices.Equal(old, content) {
-			err = errors.Join(err, vfs.WriteFileAtomic(vfs.NewOS(nil), path, content), os.Chmod(path, 0o600))
-		}
+	if k.usesKafkaLogins(service) {
+		data[metricsUsersFile] = r.logins.digestsFile(loginOf(metrics))
 	}
-	return err
 }

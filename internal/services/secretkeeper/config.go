@@ -17,6 +17,9 @@ const (
 	backup   = "backup"
 	standby  = "standby"
 	console  = "console"
+	updater  = "updater"
+	// owners is Connect's second login, for the connectors that have an owner. It is no component.
+	owners = "connect-owners"
 	// metrics is Prometheus, which has a login and no pod of the chart.
 	metrics = "metrics"
 )
@@ -25,6 +28,7 @@ const (
 	clientPort   = "9092"
 	internalPort = "9096"
 	registryPort = "8081"
+	connectPort  = "8083"
 	// mountDir is where the chart mounts a component's Secret.
 	mountDir = "/etc/barnabas/credentials/"
 )
@@ -35,6 +39,11 @@ type config struct {
 	voters                         int
 	// services are the components besides the nodes that have an HTTPS listener or a login.
 	services []string
+	// kafkaLogins are those of services that rely on Kafka's users alone. The others have a file of users
+	// or, in the case of the proxy, a login of their own for the registry.
+	kafkaLogins []string
+	// selector matches the release's pods.
+	selector string
 	// certificateSecret and passwordSecret name the user's Secrets, or are empty.
 	certificateSecret, passwordSecret string
 	// dir receives the administrator's files, for commands that run in the keeper's pod.
@@ -43,6 +52,9 @@ type config struct {
 	// These name what the registry and Connect store in Kafka.
 	registryTopic, registryGroup, connectGroup string
 	connectTopics                              []string
+	offsetsTopic                               string
+	// allowsIfNoACL is the brokers' allow.everyone.if.no.acl.found.
+	allowsIfNoACL bool
 
 	outside outsideConfig
 }
@@ -54,6 +66,8 @@ func readConfig(s *httpd.Settings) config {
 		clusterDomain:     s.Text("cluster.domain", "cluster.local"),
 		voters:            int(s.Int("voters", 1, 1, 99)),
 		services:          s.List("services", ""),
+		kafkaLogins:       s.List("kafka.logins", ""),
+		selector:          s.Text("selector", ""),
 		certificateSecret: s.Text("certificate.secret", ""),
 		passwordSecret:    s.Text("password.secret", ""),
 		dir:               s.Text("dir", ""),
@@ -61,6 +75,8 @@ func readConfig(s *httpd.Settings) config {
 		registryGroup:     s.Text("registry.group", ""),
 		connectGroup:      s.Text("connect.group", ""),
 		connectTopics:     s.List("connect.topics", ""),
+		offsetsTopic:      s.Text("connect.offsets.topic", ""),
+		allowsIfNoACL:     s.Bool("allow.everyone.if.no.acl.found", false),
 		outside:           readOutsideConfig(s),
 	}
 	if c.name == "" || c.namespace == "" || c.dir == "" {
@@ -70,6 +86,8 @@ func readConfig(s *httpd.Settings) config {
 }
 
 func (c config) has(service string) bool { return slices.Contains(c.services, service) }
+
+func (c config) usesKafkaLogins(service string) bool { return slices.Contains(c.kafkaLogins, service) }
 
 func (c config) authoritiesSecret() string { return c.name + "-authorities" }
 func (c config) trustSecret() string       { return c.name + "-trust" }

@@ -15,6 +15,7 @@
 //  3. A certificate that the clients' authorities reject is served only after the operator has
 //     accepted its authority, or on the last day of the certificate in use.
 //  4. A mistake in a Secret of the user changes nothing, and does not stop the renewal of the rest.
+//  5. While the services change to Kafka's logins, each pod that runs accepts the logins that the others use.
 //
 // Files:
 //
@@ -24,8 +25,12 @@
 //	authorities.go  the generated authorities and their certificates
 //	given.go        the user's certificate, and changes of the clients' authority
 //	logins.go       the passwords
-//	components.go   the Secret of each kind of pod, and the profiles
-//	outside.go      the addresses that clients outside Kubernetes use
-//	access.go       the users and ACLs in Kafka
+//	components.go   the Secret of each kind of pod
+//	profiles.go     the Secrets and files for clients
+//	rollout.go      when the services' pods may start, and when they are replaced
+//	outside.go      the brokers' addresses for clients outside Kubernetes
+//	outside_services.go  those of the registry and Connect
+//	access.go       the users in Kafka
+//	acls.go         the services' ACLs
 //	marks.go        the ACLs that show commands which users are kept
 package secretkeeper

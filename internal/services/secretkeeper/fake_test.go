@@ -37,7 +37,12 @@ type world struct {
 	pods           string
 	patchedPods    []string
 	podAnnotations map[string]string
-	writes         int
+	// servicePods is a JSON list of the services' pods, and outsideServices has Services as JSON by their names.
+	servicePods     string
+	outsideServices map[string]string
+	// restarted has the names of the Deployments that were patched.
+	restarted []string
+	writes    int
 	// beforePatch, if set, runs once before a Secret is changed.
 	beforePatch func(*secret)
 	// unreadable names a Secret for which the API server fails.
@@ -64,6 +69,7 @@ func newWorldWithoutKafka(t *testing.T) *world {
 	must(t, os.WriteFile(token, []byte("token"), 0o600))
 	w.keeper = &keeper{
 		name: "k", namespace: "shop", clusterDomain: "local", voters: 1, services: []string{connect, registry, proxy, console}, dir: t.TempDir(),
+		kafkaLogins: []string{connect, registry, proxy}, selector: "release",
 		registryTopic: "_schemas", registryGroup: "registry", connectGroup: "connect", connectTopics: []string{"_configs"},
 		api: &kubeapi.Client{HTTP: server.Client(), URL: server.URL, TokenFile: token},
 		log: slog.New(slog.DiscardHandler),
@@ -78,6 +84,15 @@ func (w *world) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	switch {
 	case name == w.unreadable && r.Method == http.MethodGet:
 		out.WriteHeader(http.StatusInternalServerError)
+		return
+	case name == "pods" && r.URL.Query().Get("labelSelector") == w.selector:
+		_, _ = fmt.Fprintf(out, `{"items": [%s]}`, w.servicePods) // the client reports a failure
+		return
+	case strings.Contains(r.URL.Path, "/services/"):
+		_, _ = fmt.Fprint(out, w.outsideServices[name]) // likewise
+		return
+	case strings.Contains(r.URL.Path, "/deployments/"):
+		w.restarted = append(w.restarted, name)
 		return
 	case name == "pods":
 		_, _ = fmt.Fprintf(out, `{"items": [%s]}`, w.pods) // the client reports a failure
@@ -133,6 +148,14 @@ func (w *world) entry(suffix, key string) string {
 func (w *world) succeed(days int) {
 	w.t.Helper()
 	must(w.t, w.keep(w.t.Context(), time.Now().AddDate(0, 0, days)))
+}
+
+func (w *world) succeedWithNotice(text string) {
+	w.t.Helper()
+	w.succeed(0)
+	if !strings.Contains(strings.Join(w.notices, "\n"), text) {
+		w.t.Fatalf("want a notice with %q, got %q", text, w.notices)
+	}
 }
 
 // fail is succeed for a round whose error has a text.

@@ -32,6 +32,8 @@ type keeper struct {
 	applied logins
 	// saltKey is the nodes' private key, from which saltOf derives salts.
 	saltKey []byte
+	// hasSyncedAccess is true if the last attempt has given Kafka the users and ACLs.
+	hasSyncedAccess bool
 	// notices is what the current round asks the operator to do.
 	notices []string
 }
@@ -92,7 +94,11 @@ func (k *keeper) keep(ctx context.Context, now time.Time) (err error) {
 	if err != nil {
 		return err
 	}
-	wanted := k.readSource(ctx, slices.Concat(k.requiredHosts(), r.outside.hosts), now)
+	r.outdated, err = k.readOutdated(ctx, now)
+	if err != nil {
+		return err
+	}
+	wanted := k.readSource(ctx, slices.Concat(k.requiredHosts(), r.outside.allHosts()), now)
 	r.issuers, err = k.keepAuthorities(ctx, wanted, now)
 	if err != nil {
 		return err
@@ -113,12 +119,19 @@ func (k *keeper) publish(ctx context.Context, r round, removed []string) error {
 		return err
 	}
 	err = k.wakeStartingPods(ctx, r.outside.starting, nodes[serverFile])
+	var stale []string
 	for _, service := range k.services {
-		err = errors.Join(err, k.keepService(ctx, service, r))
+		content, serviceErr := k.keepService(ctx, service, r)
+		if serviceErr == nil && len(content[restartKey]) > 0 {
+			stale = append(stale, service)
+		}
+		err = errors.Join(err, serviceErr)
 	}
 	err = errors.Join(err, k.keepClients(ctx, r), k.writeAdminFiles(r), r.outside.pending)
-	if kafkaErr := k.syncAccess(ctx, k.connection(nodes[nodeFile], r.nodes.CertPEM), r.logins, removed); kafkaErr != nil {
+	kafkaErr := k.syncAccess(ctx, k.connection(nodes[nodeFile], r.nodes.CertPEM), r, removed)
+	k.hasSyncedAccess = kafkaErr == nil
+	if kafkaErr != nil {
 		return errors.Join(err, fmt.Errorf("waiting for the nodes, to set the users and ACLs: %w", kafkaErr))
 	}
-	return errors.Join(err, k.forgetLogins(ctx, removed))
+	return errors.Join(err, k.forgetLogins(ctx, removed), k.restartServices(ctx, stale))
 }

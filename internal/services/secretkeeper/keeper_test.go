@@ -35,7 +35,7 @@ func TestSecretsAreMadeOnce(t *testing.T) {
 	if accepts(w.entry(nodes, nodesTrustFile), w.entry("connect-credentials", serverFile), 0) == nil {
 		t.Error("the nodes accept a service's certificate")
 	}
-	for _, component := range []string{node, registry, proxy, console, metrics} {
+	for _, component := range []string{node, connect, registry, proxy, console, metrics} {
 		if strings.Contains(fmt.Sprintf("%s", w.secrets[w.secretOf(component)].Data), w.entry("logins", "admin")) {
 			t.Errorf("%s has the super user's password", component)
 		}
@@ -212,8 +212,8 @@ func TestKafkaFollowsTheUsersPasswords(t *testing.T) {
 	w.fail(0, "has no Secret users")
 	w.store("users", &secret{Data: entries{"admin": []byte("chosen\n"), "shop": []byte("a,b:c")}})
 	w.succeed(0)
-	w.expectUsers("admin barnabas-connect barnabas-schema-registry shop")
-	if !strings.Contains(w.entry("profiles", "admin.properties"), `password="chosen"`) || !strings.Contains(w.entry("schema-registry-credentials", usersFile), "shop=MD5:") {
+	w.expectUsers("admin barnabas-connect barnabas-connect-owners barnabas-schema-registry shop")
+	if !strings.Contains(w.entry("profiles", "admin.properties"), `password="chosen"`) || !strings.Contains(w.entry("profiles", "shop.properties"), "basic.auth.user.info=shop:a,b:c") {
 		t.Error("the given passwords are not in use")
 	}
 	testwait.Equal(t, "the registry's ACLs", len(w.aclsOf(registry)), func() int {
@@ -224,11 +224,15 @@ func TestKafkaFollowsTheUsersPasswords(t *testing.T) {
 
 	// A wrong password delays neither a new user nor a revocation, and its user keeps the last one.
 	w.store("users", &secret{Data: entries{"shop": []byte(`a"b`), "billing": []byte("x")}})
-	w.fail(0, "the password of shop must have")
-	w.expectUsers("admin barnabas-connect barnabas-schema-registry billing shop")
+	w.succeedWithNotice("the password of shop must have")
+	w.expectUsers("admin barnabas-connect barnabas-connect-owners barnabas-schema-registry billing shop")
 	w.store("users", &secret{Data: entries{"shop": []byte(`a"b`), "other": []byte("a$b")}})
-	w.fail(0, "the password of other must have")
-	w.expectUsers("admin barnabas-connect barnabas-schema-registry shop")
+	w.succeedWithNotice("the password of other must have")
+	w.expectUsers("admin barnabas-connect barnabas-connect-owners barnabas-schema-registry shop")
+	w.passwordSecret = ""
+	w.succeedWithNotice("keep their last passwords: shop")
+	w.expectUsers("admin barnabas-connect barnabas-connect-owners barnabas-schema-registry shop")
+	w.passwordSecret = "users"
 	delete(w.secrets, "users")
 	w.fail(0, "has no Secret users")
 	if w.entry("logins", "shop") != "a,b:c" {

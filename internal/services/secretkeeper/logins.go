@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/md5"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"maps"
 	"regexp"
@@ -26,7 +25,7 @@ type logins map[string]string
 // ownUsers returns the users whose passwords are generated. The console and the updater have none:
 // the console acts as its visitors, and the updater reads only pages that need no login.
 func ownUsers() []string {
-	return []string{preset.Admin, loginOf(metrics), loginOf(connect), loginOf(registry), loginOf(proxy), loginOf(backup), loginOf(standby)}
+	return []string{preset.Admin, loginOf(metrics), loginOf(connect), loginOf(owners), loginOf(registry), loginOf(proxy), loginOf(backup), loginOf(standby)}
 }
 
 // people returns the administrator and the users of applications.
@@ -34,13 +33,12 @@ func (l logins) people() []string {
 	return slices.DeleteFunc(sorting.Keys(l), func(user string) bool { return strings.HasPrefix(user, loginPrefix) })
 }
 
-// readGivenLogins returns the passwords in the user's Secret, or nil if it cannot be read. A key with a
-// mistake has an empty password and an error, so that it delays no other change, such as a revocation.
-// Errors quote no password.
+// readGivenLogins returns the passwords in the user's Secret, or nil if there is none or it cannot be read. A key
+// with a mistake has an empty password and a notice, so that it delays neither another change, such as a revocation,
+// nor the keeper's readiness. Notices quote no password.
 func (k *keeper) readGivenLogins(ctx context.Context) (logins, error) {
-	given := logins{}
 	if k.passwordSecret == "" {
-		return given, nil
+		return nil, nil
 	}
 	data, err := k.readUsersSecret(ctx, "security.passwordSecret", k.passwordSecret)
 	if err != nil {
@@ -48,19 +46,20 @@ func (k *keeper) readGivenLogins(ctx context.Context) (logins, error) {
 	}
 	// These characters need no escape in JAAS or in a properties file, and begin no reference to a provider.
 	valid := regexp.MustCompile(`^[!#%-\[\]-~]{1,256}$`)
+	given := logins{}
 	for _, user := range sorting.Keys(data) {
 		password := strings.TrimRight(string(data[user]), "\r\n")
 		given[user] = ""
 		switch {
 		case !valid.MatchString(password):
-			err = errors.Join(err, fmt.Errorf(`security.passwordSecret: the password of %s must have 1 to 256 printable ASCII characters, and no space, ", \ or $`, user))
+			k.notices = append(k.notices, fmt.Sprintf(`security.passwordSecret: the password of %s must have 1 to 256 printable ASCII characters, and no space, ", \ or $`, user))
 		case strings.HasPrefix(user, loginPrefix) && !slices.Contains(ownUsers(), user):
-			err = errors.Join(err, fmt.Errorf("security.passwordSecret: %s begins with %s, but is none of %s", user, loginPrefix, strings.Join(ownUsers(), ", ")))
+			k.notices = append(k.notices, fmt.Sprintf("security.passwordSecret: %s begins with %s, but is none of %s", user, loginPrefix, strings.Join(ownUsers(), ", ")))
 		default:
 			given[user] = password
 		}
 	}
-	return given, err
+	return given, nil
 }
 
 // keepLogins stores the given passwords, and generates those of ownUsers that are absent. The other
@@ -91,6 +90,9 @@ func (k *keeper) keepLogins(ctx context.Context, given logins, fault error) (res
 		}
 		return nil
 	})
+	if others := slices.DeleteFunc(result.people(), func(user string) bool { return user == preset.Admin }); k.passwordSecret == "" && len(others) > 0 {
+		k.notices = append(k.notices, "security.passwordSecret is no longer set, so these users keep their last passwords: "+strings.Join(others, ", "))
+	}
 	return result, removed, err
 }
 
@@ -105,19 +107,41 @@ func (k *keeper) forgetLogins(ctx context.Context, users []string) error {
 	})
 }
 
-// usersFile returns the users of a component's HTTP listener. It has digests, so that reading it does
-// not reveal the super user's password, except for Connect, whose format has none.
-func (l logins) usersFile(component string) []byte {
-	users := []string{preset.Admin, loginOf(metrics)}
-	if component == registry {
-		users = append(l.people(), loginOf(metrics), loginOf(connect), loginOf(proxy))
+// variablesOf returns the entries of a service's Secret that have its own logins.
+func (l logins) variablesOf(service string) map[string]string {
+	jaas := func(user string) string { return preset.ClientSettings("", user, l[user])[jaasKey] }
+	userInfo := func(user string) string { return user + ":" + l[user] }
+	user := loginOf(service)
+	switch service {
+	case connect:
+		second := loginOf(owners)
+		return map[string]string{jaasKey: jaas(user), userInfoKey: userInfo(user), ownersPrefix + jaasKey: jaas(second), ownersPrefix + userInfoKey: userInfo(second)}
+	case proxy:
+		return map[string]string{userInfoKey: userInfo(user)}
+	case registry, backup, standby:
+		return map[string]string{jaasKey: jaas(user)}
 	}
+	return nil
+}
+
+// usersFile returns the users of a component's HTTP listener that does not use Kafka's logins.
+func (l logins) usersFile(component string) []byte {
+	switch component {
+	case connect: // its format has no digests
+		return preset.FormatProperties(map[string]string{preset.Admin: l[preset.Admin], loginOf(metrics): l[loginOf(metrics)]})
+	case registry:
+		return l.digestsFile(append(l.people(), loginOf(metrics), loginOf(connect), loginOf(proxy))...)
+	case updater: // it serves only probes and metrics
+		return l.digestsFile(loginOf(metrics))
+	}
+	return l.digestsFile(preset.Admin, loginOf(metrics))
+}
+
+// digestsFile returns a file of users that has no password in plain text.
+func (l logins) digestsFile(users ...string) []byte {
 	lines := map[string]string{}
 	for _, user := range users {
 		lines[user] = fmt.Sprintf("MD5:%x", md5.Sum([]byte(l[user])))
-		if component == connect {
-			lines[user] = l[user]
-		}
 	}
 	return preset.FormatProperties(lines)
 }

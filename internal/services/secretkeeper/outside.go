@@ -33,26 +33,30 @@ type outsideConfig struct {
 	bootstrap string
 	// balancerPort is the port of the load balancer for bootstrap, if there is one.
 	balancerPort string
+	// services has the registry and Connect if they have an outside address, with what the values give of it.
+	services map[string]givenAddress
 }
 
 func readOutsideConfig(s *httpd.Settings) outsideConfig {
 	return outsideConfig{selector: s.Text("outside.selector", ""), hosts: s.List("outside.hosts", ""),
-		bootstrap: s.Text("outside.bootstrap", ""), balancerPort: s.Text("outside.balancer.port", "")}
+		bootstrap: s.Text("outside.bootstrap", ""), balancerPort: s.Text("outside.balancer.port", ""), services: readGivenAddresses(s)}
 }
 
 // outside is how clients outside Kubernetes reach the brokers. The zero value means that they do not.
 type outside struct {
 	hosts     []string
 	bootstrap string
-	// starting has the pods whose broker has not started, and pending names one of them.
+	services  map[string]serviceAddress
+	// starting has the pods whose broker has not started. pending names one of them, or an address that is unknown.
 	starting []pod
 	pending  error
 }
 
 type pod struct {
 	Metadata struct {
-		Name        string
-		Annotations map[string]string
+		Name                string
+		Labels, Annotations map[string]string
+		DeletionTimestamp   time.Time
 	}
 	Status struct {
 		Phase                 string
@@ -62,18 +66,24 @@ type pod struct {
 
 func (k *keeper) podsPath() string { return "/api/v1/namespaces/" + k.namespace + "/pods" }
 
+func (k *keeper) listPods(ctx context.Context, selector string) ([]pod, error) {
+	var list struct{ Items []pod }
+	err := k.api.Send(ctx, http.MethodGet, k.podsPath()+"?labelSelector="+url.QueryEscape(selector), nil, &list)
+	return list.Items, err
+}
+
 // readOutside adds the addresses that the brokers have found out to those of the values.
 func (k *keeper) readOutside(ctx context.Context) (outside, error) {
 	if k.outside.selector == "" {
 		return outside{}, nil
 	}
-	var list struct{ Items []pod }
-	if err := k.api.Send(ctx, http.MethodGet, k.podsPath()+"?labelSelector="+url.QueryEscape(k.outside.selector), nil, &list); err != nil {
+	pods, err := k.listPods(ctx, k.outside.selector)
+	if err != nil {
 		return outside{}, err
 	}
 	o := outside{hosts: slices.Clone(k.outside.hosts)}
 	var servers []string
-	for _, p := range list.Items {
+	for _, p := range pods {
 		if p.Status.Phase == "Pending" {
 			o.starting = append(o.starting, p)
 			o.pending = fmt.Errorf("waiting for the pod %s to start", p.Metadata.Name)
@@ -94,6 +104,7 @@ func (k *keeper) readOutside(ctx context.Context) (outside, error) {
 	if o.bootstrap == "" {
 		o.pending = errors.New("waiting for the outside addresses of the brokers")
 	}
+	k.addServiceAddresses(ctx, &o)
 	return o, nil
 }
 

@@ -37,8 +37,8 @@ func TestOnlyTheServicesHaveUsersWithTheirPrefix(t *testing.T) {
 		w := newWorldWithoutKafka(t)
 		w.passwordSecret = "users"
 		w.store("users", &secret{Data: entries{user: []byte("secret")}})
-		if given, err := w.readGivenLogins(t.Context()); given[user] != want || (err == nil) != (want != "") {
-			t.Errorf("%s gets %q: %v", user, given[user], err)
+		if given, err := w.readGivenLogins(t.Context()); err != nil || given[user] != want || (len(w.notices) == 0) != (want != "") {
+			t.Errorf("%s gets %q: %v, %q", user, given[user], err, w.notices)
 		}
 	}
 }
@@ -57,12 +57,13 @@ func TestAServiceGetsOnlyTheCredentialsThatItNeeds(t *testing.T) {
 	w := newWorldWithoutKafka(t)
 	r := w.newRound()
 	for service, want := range map[string][]string{
-		connect:  {userInfoKey, trustFile, jaasKey, serverFile, usersFile},
-		registry: {trustFile, jaasKey, serverFile, usersFile},
-		proxy:    {userInfoKey, trustFile, serverFile},
+		connect:  {userInfoKey, trustFile, startKey, metricsUsersFile, ownersPrefix + userInfoKey, ownersPrefix + jaasKey, jaasKey, serverFile},
+		registry: {trustFile, startKey, metricsUsersFile, jaasKey, serverFile},
+		proxy:    {userInfoKey, trustFile, startKey, serverFile},
 		console:  {trustFile, serverFile},
 	} {
-		must(t, w.keepService(t.Context(), service, r))
+		_, err := w.keepService(t.Context(), service, r)
+		must(t, err)
 		if got := slices.Sorted(maps.Keys(w.secrets[w.secretOf(service)].Data)); !slices.Equal(got, want) {
 			t.Errorf("%s gets %q", service, got)
 		}

@@ -53,20 +53,13 @@ func TestProductionValues(t *testing.T) {
 	r.run(regexp.MustCompile(`kubectl .* profile create .*`).FindString(notes))
 	r.run("barnabas acl create shop --producer --topic shop. --prefixed")
 
-	step := func(title string, check func(*release)) {
-		t.Run(title, func(t *testing.T) {
-			own := *r
-			own.t = t
-			check(&own)
-		})
-	}
-	step("Doctor", func(r *release) { checkDoctor(r, regexp.MustCompile(`kubectl .* doctor .*`).FindString(notes)) })
+	r.step("Doctor", func(r *release) { checkDoctor(r, regexp.MustCompile(`kubectl .* doctor .*`).FindString(notes)) })
 	r.run(upgrade + "-f services.yaml")
-	step("NothingWithoutALogin", checkStrangers)
-	step("Services", checkServices)
-	step("Scrapes", checkScrapes)
-	step("NoPasswordInLogs", checkLogs)
-	step("Writers", checkWriters)
+	r.step("NothingWithoutALogin", checkStrangers)
+	r.step("Services", checkServices)
+	r.step("Scrapes", checkScrapes)
+	r.step("NoPasswordInLogs", checkLogs)
+	r.step("Writers", checkWriters)
 }
 
 type dialer func(ctx context.Context, network, address string) (net.Conn, error)
@@ -116,7 +109,6 @@ func describeCluster(t *testing.T, address string, dial dialer, config *tls.Conf
 }
 
 func checkServices(r *release) {
-	const jsonType, avroType = "application/json", "application/vnd.kafka.avro.v2+json"
 	r.run("barnabas topic create shop.events")
 	records := `{"value_schema": "\"string\"", "records": [{"value": "from the proxy"}]}`
 	proxy := "https://" + serviceHost("-rest-proxy") + ":8082/topics/"
@@ -125,8 +117,9 @@ func checkServices(r *release) {
 	r.awaitResponse(request{user: "shop", method: "GET", url: "https://" + serviceHost("-schema-registry") + ":8081/subjects"}, "200 .*shop.events-value")
 
 	connect := "https://" + serviceHost("-connect") + ":8083/connectors"
-	r.awaitResponse(request{user: "shop", method: "GET", url: connect}, "401")
+	r.awaitResponse(request{user: "shop", method: "GET", url: connect}, `200 \[\]`)
 	r.follow("Who may do what")
+	r.follow("The administrators' connectors")
 	r.run("barnabas topic create shop.copied")
 	for connector, config := range map[string]string{
 		"source": `{"connector.class": "FileStreamSource", "file": "/licenses/LICENSE", "topic": "shop.copied"}`,
@@ -171,7 +164,11 @@ func checkScrapes(r *release) {
 		endpoint := monitor.Spec.Endpoints[0]
 		base := endpoint.Scheme + "://" + addresses[endpoint.TLSConfig.ServerName]
 		r.awaitResponse(request{user: user, method: "GET", url: base + endpoint.Path}, "200 .*barnabas_tls_certificate_expiry")
-		r.awaitResponse(request{user: user, method: "GET", url: base + "/openapi.json"}, "403")
+		refusal := "401" // Kafka, which a service asks about other paths, has no such user
+		if endpoint.TLSConfig.ServerName == serviceHost("") {
+			refusal = "403"
+		}
+		r.awaitResponse(request{user: user, method: "GET", url: base + "/openapi.json"}, refusal)
 	}
 }
 
@@ -200,7 +197,7 @@ func (r *release) logs() string {
 
 func checkLogs(r *release) {
 	text := r.logs() + r.run("kubectl get pods -o yaml; helm get all kafka")
-	for _, user := range []string{"admin", "shop", "barnabas-connect", "barnabas-schema-registry", "barnabas-rest-proxy", "barnabas-backup", "barnabas-metrics"} {
+	for _, user := range []string{"admin", "shop", "barnabas-connect", "barnabas-connect-owners", "barnabas-schema-registry", "barnabas-rest-proxy", "barnabas-backup", "barnabas-metrics"} {
 		if strings.Contains(text, r.password(user)) {
 			r.t.Errorf("a log or a manifest has the password of %s", user)
 		}

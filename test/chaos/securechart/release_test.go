@@ -28,6 +28,7 @@ import (
 var (
 	kubernetesVersion = flag.String("kubernetes", "", "also run the tests that need a cluster, with this version")
 	helmVersion       = flag.String("helm", kit.HelmVersion, "the version of Helm")
+	prebuiltRelease   = flag.String("released", "", "absolute path of the last release's binary; by default it is built")
 )
 
 const (
@@ -118,10 +119,14 @@ func (r *release) await(line, text string) {
 	})
 }
 
-// manualCommands returns the lines of the first block of shell after a heading of the manual's page.
+// manualCommands returns the lines of the first block of shell after a heading of the manual's pages.
 func manualCommands(t *testing.T, heading string) []string {
-	page, err := os.ReadFile(root + "/docs/operate/kubernetes-security.md")
-	must(t, err)
+	var page []byte
+	for _, topic := range []string{"security", "teams", "outside"} {
+		text, err := os.ReadFile(root + "/docs/operate/kubernetes-" + topic + ".md")
+		must(t, err)
+		page = append(page, text...)
+	}
 	block := regexp.MustCompile("(?s)# " + heading + "\n.*?```sh\n(.*?)\n```").FindSubmatch(page)
 	if block == nil {
 		t.Fatalf("the manual has no commands below %q", heading)
@@ -157,18 +162,30 @@ func serviceHost(suffix string) string { return name + suffix + ".default.svc.cl
 func nodeHost(id int) string { return fmt.Sprintf("%s-%d.%s", name, id, serviceHost("-nodes")) }
 
 // request is an HTTP request from inside the cluster. Without a user it has no login.
-type request struct{ user, method, url, contentType, body string }
+// The default password is the user's in the chart's Secret.
+type request struct{ user, password, method, url, contentType, body string }
 
 // send returns the status of the response, a space, and its body.
 func (r *release) send(q request) (string, error) {
-	client := &http.Client{Timeout: time.Minute, Jar: r.cookies,
+	return r.sendWith(r.newClient(), q)
+}
+
+func (r *release) newClient() *http.Client {
+	return &http.Client{Timeout: time.Minute, Jar: r.cookies,
 		Transport: &http.Transport{DisableKeepAlives: true, DialContext: r.DialInside, TLSClientConfig: &tls.Config{RootCAs: r.trust()}}}
+}
+
+// sendWith may run in any goroutine if the request has a password.
+func (r *release) sendWith(client *http.Client, q request) (string, error) {
 	req, err := http.NewRequest(q.method, q.url, strings.NewReader(q.body))
 	if err != nil {
 		return "", err
 	}
+	if q.user != "" && q.password == "" {
+		q.password = r.password(q.user)
+	}
 	if q.user != "" {
-		req.SetBasicAuth(q.user, r.password(q.user))
+		req.SetBasicAuth(q.user, q.password)
 	}
 	if q.contentType != "" {
 		req.Header.Set("Content-Type", q.contentType)

@@ -32,14 +32,27 @@ type object struct {
 			MatchLabels map[string]string `yaml:"matchLabels"`
 		}
 		Template struct {
-			Spec struct {
+			Metadata struct{ Labels map[string]string }
+			Spec     struct {
 				Containers []struct {
 					Args []string
-					Env  []struct{ Name, Value string }
+					Env  []struct {
+						Name, Value string
+						ValueFrom   struct {
+							SecretKeyRef struct{ Key string } `yaml:"secretKeyRef"`
+						} `yaml:"valueFrom"`
+					}
+					VolumeMounts []struct {
+						Name      string
+						MountPath string `yaml:"mountPath"`
+					} `yaml:"volumeMounts"`
 				}
 				Volumes []struct {
+					Name   string
 					Secret struct {
 						SecretName string `yaml:"secretName"`
+						Items      []struct{ Key string }
+						Optional   bool
 					}
 				}
 			}
@@ -47,11 +60,14 @@ type object struct {
 	}
 }
 
-// variables returns those of a workload's container. One that is given by reference is empty.
+// variables returns those of a workload's container. One from a Secret has the value secret:KEY.
 func (o object) variables() map[string]string {
 	found := map[string]string{}
 	for _, v := range o.Spec.Template.Spec.Containers[0].Env {
 		found[v.Name] = v.Value
+		if key := v.ValueFrom.SecretKeyRef.Key; key != "" {
+			found[v.Name] = "secret:" + key
+		}
 	}
 	return found
 }
@@ -139,7 +155,7 @@ func TestEachPodHasItsOwnSecretAndTheKeeperNoOthers(t *testing.T) {
 func TestTheRightsFollowRenamedTopics(t *testing.T) {
 	args := render(t, "--set", `security.enabled=true,connect.enabled=true,connect.config.group\.id=etl`,
 		"--set-json", `connect.env=[{"name":"CONNECT_OFFSET_STORAGE_TOPIC","value":"positions"}]`)["Deployment/"+name+"-secrets"].Spec.Template.Spec.Containers[0].Args
-	for _, want := range []string{"--override=connect.group=etl", "--override=connect.topics=_connect-configs,positions,_connect-status"} {
+	for _, want := range []string{"--override=connect.group=etl", "--override=connect.offsets.topic=positions", "--override=connect.topics=_connect-configs,positions,_connect-status"} {
 		if !slices.Contains(args, want) {
 			t.Errorf("want %s in %q", want, args)
 		}
@@ -148,7 +164,10 @@ func TestTheRightsFollowRenamedTopics(t *testing.T) {
 
 func TestValuesThatUndoSecurityAreRefused(t *testing.T) {
 	for values, want := range map[string]string{
-		"security.certificateSecret=tls":                                    "has no effect without security.enabled",
+		"security.certificateSecret=tls":                                                                                                      "has no effect without security.enabled",
+		"security.enabled=true,security.connectorSecrets.shop=" + name + "-logins":                                                            "Name a Secret of that user",
+		"security.enabled=true,external.schemaRegistry.enabled=true":                                                                          "needs external.enabled",
+		`external.enabled=true,config.listener\.security\.protocol\.map=EXTERNAL:SASL_SSL,connect.enabled=true,external.connect.enabled=true`: "change everything without a login",
 		"security.enable=true":                                              "enable",
 		`security.enabled=true,config.super\.users=User:ops`:                "needs User:CN=barnabas-node",
 		"security.enabled=true,config.listeners=PLAINTEXT://:9092":          "replaces listeners",

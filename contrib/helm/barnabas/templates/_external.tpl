@@ -203,3 +203,28 @@ WARNING: without the updater, a broker keeps its outside address when its Servic
 {{- end }}
 {{- end }}
 {{- end -}}
+
+{{/* The services with an outside address, as a JSON list. An entry has value, component, service, port, and own (its values in external). */}}
+{{- define "barnabas.externalServices" -}}
+{{- $services := list -}}
+{{- range list (dict "value" "schemaRegistry" "component" "schema-registry" "port" 8081) (dict "value" "connect" "component" "connect" "port" 8083) -}}
+{{- $own := get ($.Values.external | default dict) .value | default dict -}}
+{{- if $own.enabled -}}
+{{- $services = append $services (merge (dict "own" $own "service" (printf "%s-external-%s" (include "barnabas.name" $) (trimPrefix "schema-" .component))) .) -}}
+{{- end -}}
+{{- end -}}
+{{ toJson $services }}
+{{- end -}}
+
+{{/* Refuses an outside address that would lead nowhere, or to a service without a login. It takes root and an entry of barnabas.externalServices. */}}
+{{- define "barnabas.guardExternalService" -}}
+{{- $type := include "barnabas.externalType" .root -}}
+{{- $service := dict "own" (get .root.Values .value | default dict) "prefix" (include "barnabas.envPrefix" .component) -}}
+{{- if not (and $type $service.own.enabled) }}{{ fail (printf "external.%s.enabled needs external.enabled and %s.enabled" .value .value) }}{{ end -}}
+{{- if and .own.loadBalancerIP (eq $type "NodePort") }}{{ fail "loadBalancerIP in external needs external.type=LoadBalancer" }}{{ end -}}
+{{- $method := include "barnabas.serviceProperty" (merge (dict "key" "authentication.method" "default" "NONE") $service) | trim | upper -}}
+{{- $extension := include "barnabas.serviceProperty" (merge (dict "key" "rest.extension.classes" "default" "") $service) -}}
+{{- if not (or (include "barnabas.secured" .root) (ne $method "NONE") $extension .root.Values.external.allowPlaintext) -}}
+{{- fail (printf "external.%s.enabled would let everyone who reaches it change everything without a login. Set security.enabled=true, or external.allowPlaintext=true to accept that." .value) -}}
+{{- end -}}
+{{- end -}}

@@ -30,7 +30,7 @@ barnabas/security: enabled
 {{/* It takes root and component. With items, a pod waits for the content of its Secret, which is created empty. */}}
 {{- define "barnabas.credentialsVolume" -}}
 {{- $keys := list "ca.crt" "server.pem" -}}
-{{- if not (has .component (list "rest-proxy" "console")) }}{{ $keys = append $keys "users.properties" }}{{ end -}}
+{{- if not (has .component (list "rest-proxy" "console")) }}{{ $keys = append $keys (include "barnabas.usersFile" .) }}{{ end -}}
 {{- if eq .component "node" }}{{ $keys = concat $keys (list "node.pem" "nodes-ca.crt" "admin-listener.pem" "admin-listener.properties") }}{{ end -}}
 {{- $items := list -}}
 {{- range $keys }}{{ $items = append $items (dict "key" . "path" .) }}{{ end -}}
@@ -70,50 +70,6 @@ barnabas/security: enabled
   env: {{- include "barnabas.locationEnv" . | nindent 4 }}
   resources: {{ toJson .Values.resources }}
   volumeMounts: [{{ include "barnabas.locationMount" . }}, {{ include "barnabas.credentialsMount" . }}]
-{{- end -}}
-
-{{/*
-The variables of a service, as items of a list. It takes root and component. The proxy has no user in Kafka,
-because it logs in as its caller. The console has its settings in barnabas.consoleSecurity.
-*/}}
-{{- define "barnabas.serviceSecurityEnv" -}}
-{{- $dir := include "barnabas.credentialsDir" . -}}
-{{- $prefix := get (dict "connect" "CONNECT_" "schema-registry" "SCHEMA_REGISTRY_" "rest-proxy" "KAFKA_REST_" "backup" "BARNABAS_BACKUP_" "standby" "BARNABAS_STANDBY_") .component -}}
-{{- $clients := get (dict "connect" (list "" "PRODUCER_" "CONSUMER_") "schema-registry" (list "KAFKASTORE_")) .component | default (list "CLIENT_") -}}
-{{- $secret := printf "%s-%s-credentials" (include "barnabas.name" .root) .component -}}
-{{- $https := eq .component "connect" | ternary "LISTENERS_HTTPS_" "" }}
-{{- range $clients }}
-- {name: {{ $prefix }}{{ . }}SECURITY_PROTOCOL, value: SASL_SSL}
-- {name: {{ $prefix }}{{ . }}SASL_MECHANISM, value: SCRAM-SHA-512}
-- {name: {{ $prefix }}{{ . }}SSL_TRUSTSTORE_LOCATION, value: {{ $dir }}/ca.crt}
-{{- if ne $.component "rest-proxy" }}
-- {name: {{ $prefix }}{{ . }}SASL_JAAS_CONFIG, valueFrom: {secretKeyRef: {name: {{ $secret }}, key: sasl.jaas.config}}}
-{{- end }}
-{{- end }}
-- {name: {{ $prefix }}{{ $https }}SSL_KEYSTORE_LOCATION, value: {{ $dir }}/server.pem}
-- {name: {{ $prefix }}{{ $https }}SSL_TRUSTSTORE_LOCATION, value: {{ $dir }}/ca.crt}
-{{- if eq .component "rest-proxy" }}
-- {name: KAFKA_REST_AUTHENTICATION_METHOD, value: KAFKA}
-- {name: KAFKA_REST_SCHEMA_REGISTRY_SSL_TRUSTSTORE_LOCATION, value: {{ $dir }}/ca.crt}
-- {name: KAFKA_REST_BASIC_AUTH_CREDENTIALS_SOURCE, value: USER_INFO}
-- {name: KAFKA_REST_BASIC_AUTH_USER_INFO, valueFrom: {secretKeyRef: {name: {{ $secret }}, key: basic.auth.user.info}}}
-{{- else }}
-- {name: {{ $prefix }}AUTHENTICATION_USERS_FILE, value: {{ $dir }}/users.properties}
-- {name: {{ $prefix }}AUTHENTICATION_METRICS_USERS, value: barnabas-metrics}
-{{- if not (has .component (list "backup" "standby")) }}
-# On a new cluster, the service waits for its user.
-- {name: {{ $prefix }}CUB_KAFKA_TIMEOUT, value: "540"}
-{{- end }}
-{{- end }}
-{{- if eq .component "connect" }}
-- {name: CONNECT_REST_EXTENSION_CLASSES, value: org.apache.kafka.connect.rest.basic.auth.extension.BasicAuthSecurityRestExtension}
-# Workers call each other at their pods' addresses, which no certificate names. They still verify the authority.
-- {name: CONNECT_LISTENERS_HTTPS_SSL_ENDPOINT_IDENTIFICATION_ALGORITHM, value: ""}
-- {name: REGISTRY_USER_INFO, valueFrom: {secretKeyRef: {name: {{ $secret }}, key: basic.auth.user.info}}}
-{{- else if ne .component "rest-proxy" }}
-- {name: {{ $prefix }}AUTHENTICATION_METHOD, value: BASIC}
-- {name: {{ $prefix }}AUTHENTICATION_ROLES, value: "**"}
-{{- end }}
 {{- end -}}
 
 {{/* The console's settings as JSON. It takes urls and exposed. It passes each visitor's login on to Kafka and the services. */}}
@@ -166,6 +122,7 @@ a cluster without security.
 {{- end -}}
 {{- if $secured -}}
 {{- include "barnabas.guardSecuredListeners" . -}}
+{{- include "barnabas.guardPasswordSecret" . -}}
 {{- else -}}
 {{- range $key, $value := omit (.Values.security | default dict) "enabled" -}}
 {{- if $value }}{{ fail (printf "security.%s has no effect without security.enabled=true" $key) }}{{ end -}}
@@ -217,4 +174,5 @@ To check the cluster:
   {{ include "barnabas.adminCommand" . }} doctor --admin-config /run/barnabas/admin-http.properties
   {{- if (.Values.backup | default dict).enabled }} --backup-url https://{{ $name }}-backup.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}:8084{{ end }}
   {{- if (.Values.standby | default dict).enabled }} --standby-url https://{{ $name }}-standby.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}:8085{{ end }}
+{{- include "barnabas.loginNotes" . }}
 {{- end -}}

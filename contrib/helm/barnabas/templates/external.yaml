@@ -46,3 +46,43 @@ spec:
       {{- end }}
 {{- end }}
 {{- end }}
+
+{{- /* Those of the registry and Connect. */}}
+{{- range include "barnabas.externalServices" . | fromJsonArray }}
+{{- include "barnabas.guardExternalService" (merge (dict "root" $) .) }}
+{{- $external := $.Values.external }}
+{{- $type := include "barnabas.externalType" $ }}
+{{- $component := .component }}
+{{- $annotations := dict }}
+{{- range $key, $value := $external.annotations }}{{ $_ := set $annotations $key (replace "{id}" $component $value) }}{{ end }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ .service }}
+  labels: {{- include "barnabas.labels" $ | nindent 4 }}
+    app.kubernetes.io/component: external
+  annotations: {{ mergeOverwrite $annotations (.own.annotations | default dict) | toJson }}
+spec:
+  type: {{ $type }}
+  {{- /* A node port is published with the brokers' machines, which need not run this service. */}}
+  externalTrafficPolicy: {{ eq $type "NodePort" | ternary "Cluster" ($external.externalTrafficPolicy | default "Cluster") }}
+  {{- with $external.sourceRanges }}
+  loadBalancerSourceRanges: {{ toJson . }}
+  {{- end }}
+  {{- with $external.loadBalancerClass }}
+  loadBalancerClass: {{ quote . }}
+  {{- end }}
+  {{- with .own.loadBalancerIP }}
+  loadBalancerIP: {{ quote . }}
+  {{- end }}
+  selector: {{- include "barnabas.labels" $ | nindent 4 }}
+    app.kubernetes.io/component: {{ .component }}
+  ports:
+    - name: http
+      port: {{ .own.port | default .port | int }}
+      targetPort: http
+      {{- with .own.nodePort }}
+      nodePort: {{ int . }}
+      {{- end }}
+{{- end }}

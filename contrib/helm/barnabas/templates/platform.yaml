@@ -2,8 +2,11 @@
 {{- $name := include "barnabas.name" . }}
 {{- $bootstrap := include "barnabas.bootstrap" . }}
 {{- $secured := include "barnabas.secured" . }}
+{{- $kafkaLogins := include "barnabas.kafkaLogins" . | fromJsonArray }}
+{{- $outside := list }}
+{{- range include "barnabas.externalServices" . | fromJsonArray }}{{ $outside = append $outside .component }}{{ end }}
 {{- $services := list
-  (dict "value" "connect" "component" "connect" "command" "connect-distributed" "port" 8083 "memory" "1Gi")
+  (dict "value" "connect" "component" "connect" "command" "connect-distributed" "port" 8083 "memory" "1Gi" "forNamespace" (has "connect" $kafkaLogins))
   (dict "value" "schemaRegistry" "component" "schema-registry" "command" "schema-registry" "port" 8081 "memory" "512Mi" "forNamespace" true)
   (dict "value" "restProxy" "component" "rest-proxy" "command" "rest-proxy" "port" 8082 "memory" "512Mi" "forNamespace" true "sticky" true)
   (dict "value" "backup" "component" "backup" "command" "backup" "port" 8084 "memory" "1Gi" "usesStore" true)
@@ -40,6 +43,15 @@
 {{- $mounts = prepend $mounts (include "barnabas.credentialsMount" $ | fromYaml) }}
 {{- $volumes = prepend $volumes (include "barnabas.credentialsVolume" (dict "root" $ "component" .component) | fromJson) }}
 {{- end }}
+{{- $podLabels := $selector }}
+{{- if has .component $kafkaLogins }}
+{{- $podLabels = print $selector "\nbarnabas/logins: kafka" }}
+{{- if eq .value "connect" }}
+{{- $owners := include "barnabas.ownerVolumes" $ | fromJson }}
+{{- $mounts = concat $mounts $owners.mounts }}
+{{- $volumes = concat $volumes $owners.volumes }}
+{{- end }}
+{{- end }}
 {{- if eq .value "console" }}
 {{- if and $exposed (not $secured) (not (get $config "authentication.method")) }}
 {{- fail "console.service needs authentication.method in console.config: BASIC, KAFKA, OIDC, or NONE to give every visitor full access" }}
@@ -72,7 +84,7 @@ spec:
     matchLabels: {{- $selector | nindent 6 }}
   template:
     metadata:
-      {{- include "barnabas.podMetadata" (dict "own" $own "labels" $selector) | nindent 6 }}
+      {{- include "barnabas.podMetadata" (dict "own" $own "labels" $podLabels) | nindent 6 }}
     spec:
       automountServiceAccountToken: false
       {{- with $own.serviceAccountName }}
@@ -99,7 +111,7 @@ spec:
             {{- include "barnabas.overrides" $config | indent 12 }}
           {{- $env := include (printf "barnabas.%sEnv" .value) (dict "name" $name "bootstrap" $bootstrap "listener" $listener "registry" $urls.schemaRegistry "store" $own.store "racked" .racked) }}
           {{- if .racked }}{{ $env = printf "%s\n%s" (trimSuffix "[]" $env) (include "barnabas.locationEnv" $) }}{{ end }}
-          {{- if and $secured (ne .value "console") }}{{ $env = print $env (include "barnabas.serviceSecurityEnv" (dict "root" $ "component" .component)) }}{{ end }}
+          {{- if and $secured (ne .value "console") }}{{ $env = print $env (include "barnabas.serviceSecurityEnv" (dict "root" $ "component" .component "registry" $urls.schemaRegistry)) }}{{ end }}
           env: {{ include "barnabas.env" (dict "chart" $env "user" $own.env) }}
           envFrom: {{ toJson ($own.envFrom | default list) }}
           {{- if $exposed }}
@@ -135,7 +147,8 @@ spec:
 {{- /* The routes of the backup and the standby change nothing, and Prometheus must reach them, as it does the nodes'. */}}
 {{- /* A secured Connect asks for a login, and its metrics must reach a Prometheus whose namespace the chart does not know. */}}
 {{- $isScraped := or .usesStore (and (eq .value "connect") $secured $.Values.serviceMonitor.enabled $.Values.serviceMonitor.connect) }}
-{{- if or (not $isScraped) (hasKey $own "allowFrom") }}
+{{- /* Outside clients arrive with the addresses of machines or load balancers, which the chart does not know either. */}}
+{{- if or (not (or $isScraped (has .component $outside))) (hasKey $own "allowFrom") }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
