@@ -41,4 +41,28 @@ var secretKeeperFaults = []fault{
 		becomes:   "len(data[clientsAuthorityKey]) == 0\nif PLANTED { isAbsent = len(data[nodesAuthorityKey]) == 0 && len(data[clientsAuthorityKey]) == 0 }\n",
 		test:      "TestOneLostAuthorityIsNotReplaced",
 	},
+	{
+		name:      "registry_starts_before_kafka_has_the_proxy",
+		invariant: "internal/services/secretkeeper 5",
+		file:      "internal/services/secretkeeper/rollout.go",
+		is:        `return !awaitsKafka &&`,
+		becomes:   `return (PLANTED || !awaitsKafka) &&`,
+		test:      "TestKafkaThenTheRegistryThenItsClientsChangeTheirLogins",
+	},
+	{
+		name:      "clients_start_before_the_registry",
+		invariant: "internal/services/secretkeeper 5",
+		file:      "internal/services/secretkeeper/rollout.go",
+		is:        `&& !awaitsRegistry &&`,
+		becomes:   `&& (PLANTED || !awaitsRegistry) &&`,
+		test:      "TestKafkaThenTheRegistryThenItsClientsChangeTheirLogins",
+	},
+	{
+		name:      "outdated_pods_lose_their_logins",
+		invariant: "internal/services/secretkeeper 5",
+		file:      "internal/services/secretkeeper/rollout.go",
+		is:        `|| slices.Contains(r.outdated, service))`,
+		becomes:   `|| (!PLANTED && slices.Contains(r.outdated, service)))`,
+		test:      "TestKafkaThenTheRegistryThenItsClientsChangeTheirLogins",
+	},
 }
