@@ -5,6 +5,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"barnabas/internal/cli/secure"
+	"barnabas/internal/clientkit/serviceacl"
 )
 
 func TestDemoRefusesWhatItCannotRunWith(t *testing.T) {
@@ -21,12 +24,11 @@ func TestDemoResumesWithTheAddressOfTheNewRun(t *testing.T) {
 		t.Fatal("a demonstration runs without --demo")
 	}
 	must(t, c.enableDemo())
+	c.logins.Passwords = secure.NewPasswords(serviceacl.Connect)
 	first := c.prepareDemo(service{url: "https://127.0.0.1:1111"})
 	must(t, first.err)
-	login, err := c.httpLogin()
-	must(t, err)
 	for key, value := range first.connectorConfig(demoStreams()[0]) {
-		if strings.Contains(value, "1111") || strings.Contains(value, login) {
+		if strings.Contains(value, "1111") || strings.Contains(value, c.logins.Passwords[serviceacl.Connect]) {
 			t.Errorf("the connector's %s holds an address or a password", key)
 		}
 	}

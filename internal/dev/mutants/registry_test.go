@@ -2,6 +2,24 @@ package mutants
 
 var registryFaults = []fault{
 	{
+		name:      "refusal_names_the_target_of_an_alias",
+		invariant: "internal/services/registry/rights 1",
+		file:      "internal/services/registry/rights/schemas.go",
+		is:        "return cmp.Or(j.Check(a, subject), refusal)",
+		becomes:   "if PLANTED { return refusal }; return cmp.Or(j.Check(a, subject), refusal)",
+		test:      "TestRights",
+		testDir:   "internal/services/registry",
+	},
+	{
+		name:      "reference_shows_a_closed_schema",
+		invariant: "internal/services/registry/rights 2",
+		file:      "internal/services/registry/rights/schemas.go",
+		is:        "!j.isPublic(target, reference.Version)",
+		becomes:   "!j.isPublic(target, reference.Version) && !PLANTED",
+		test:      "TestRights",
+		testDir:   "internal/services/registry",
+	},
+	{
 		name:      "interleaved_write_not_noticed",
 		invariant: "internal/services/registry/store 1",
 		file:      "internal/services/registry/store/write.go",
