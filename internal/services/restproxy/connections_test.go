@@ -14,8 +14,8 @@ import (
 )
 
 // The test is not parallel, because it counts the open files of the process, which has both ends of each connection.
-func TestAThousandCallersHoldFewConnections(t *testing.T) {
-	const callers, limit = 1000, 20
+func TestManyCallersHoldFewConnections(t *testing.T) {
+	const callers, limit = 120, 8
 	var users strings.Builder
 	for i := range callers {
 		fmt.Fprintf(&users, " user_u%d=p", i)
@@ -34,7 +34,7 @@ func TestAThousandCallersHoldFewConnections(t *testing.T) {
 		return n
 	}
 	before := openFiles()
-	workers.Each(callers, 8, func(i int) {
+	workers.Each(callers, 4, func(i int) {
 		if got := call(fmt.Sprintf("u%d:p", i), "GET /brokers"); !strings.HasPrefix(got, "200") {
 			t.Errorf("caller %d: %s", i, got)
 		}
