@@ -168,6 +168,7 @@ func TestValuesThatUndoSecurityAreRefused(t *testing.T) {
 		"security.enabled=true,security.connectorSecrets.shop=" + name + "-logins":                                                            "Name a Secret of that user",
 		"security.enabled=true,external.schemaRegistry.enabled=true":                                                                          "needs external.enabled",
 		`external.enabled=true,config.listener\.security\.protocol\.map=EXTERNAL:SASL_SSL,connect.enabled=true,external.connect.enabled=true`: "change everything without a login",
+		"networkPolicy.enabled=false,networkPolicy.allowFrom[0].ipBlock.cidr=192.0.2.0/24":                                                    "allowFrom has no effect",
 		"security.enable=true":                                              "enable",
 		`security.enabled=true,config.super\.users=User:ops`:                "needs User:CN=barnabas-node",
 		"security.enabled=true,config.listeners=PLAINTEXT://:9092":          "replaces listeners",

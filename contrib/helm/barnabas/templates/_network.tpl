@@ -8,6 +8,7 @@ one of the user, the chart's would open the ports that it has closed.
 {{- $own := .Values.networkPolicy | default dict -}}
 {{- $result := "chart" -}}
 {{- if kindIs "bool" $own.enabled -}}
+{{- if and $own.allowFrom (not $own.enabled) }}{{ fail "networkPolicy.allowFrom has no effect with networkPolicy.enabled=false" }}{{ end -}}
 {{- $result = ternary "chart" "none" $own.enabled -}}
 {{- else if not $own.allowFrom -}}
 {{- $labels := (include "barnabas.nodePod" (dict "root" . "pool" "combined") | fromYaml).metadata.labels -}}
