@@ -31,6 +31,9 @@ func callers(url, contentType string, body []byte, check func(body []byte) bool)
 			request.Method = http.MethodPost
 			request.Header.Set("Content-Type", contentType)
 		}
+		if password, given := request.URL.User.Password(); given {
+			request.SetBasicAuth(request.URL.User.Username(), password)
+		}
 		var encoded bytes.Buffer
 		if err := request.Write(&encoded); err != nil {
 			return nil, err

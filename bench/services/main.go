@@ -29,6 +29,7 @@ var (
 	span    = flag.Duration("span", 3*time.Second, "length of one measurement of a rate")
 	workers = flag.Int("workers", 4, "concurrent requests")
 	binary  = flag.String("binary", "", "the Barnabas to run (default: built from the tree)")
+	rights  = flag.Bool("rights", false, "measure what Kafka's logins and ACLs cost the registry, and nothing else")
 	bare    = flag.String("bare", "", "internal: be the bare handler on this address, for the broker in the first argument")
 )
 
@@ -63,6 +64,9 @@ func run() (err error) {
 			return err
 		}
 		*binary = built.Binary
+	}
+	if *rights {
+		return measureRights(dir)
 	}
 	p, err := startPlatform(dir)
 	defer p.Stop()
