@@ -131,30 +131,6 @@ func (l *Logins) isOutageLocked(last *accepted, check *attempt) bool {
 	return !l.responded.After(check.began) && time.Since(last.confirmed) < maxOutage
 }
 
-// Watch returns a context that also ends when Kafka rejects the credentials, with that error as its cause.
-// It is for a response that outlasts its request's check. The caller must call stop.
-func (l *Logins) Watch(ctx context.Context, c Credentials) (watched context.Context, stop func()) {
-	watched, cancel := context.WithCancelCause(ctx)
-	var watching sync.WaitGroup
-	watching.Go(func() {
-		ticks := time.Tick(recheckAge / 4)
-		for {
-			select {
-			case <-watched.Done():
-				return
-			case <-ticks:
-			}
-			if _, err := l.Verify(watched, c); httpd.HasStatus(err, 401) {
-				cancel(err)
-			}
-		}
-	})
-	return watched, func() {
-		cancel(nil)
-		watching.Wait()
-	}
-}
-
 // lookUp returns the last good result of credentials and, unless that is recent, a check in progress.
 func (l *Logins) lookUp(c Credentials) (last accepted, known bool, check *attempt) {
 	key := l.KeyOf(c)

@@ -202,23 +202,6 @@ func TestFailedLoginsDoNotDelayARevocation(t *testing.T) {
 	})
 }
 
-func TestWatchEndsAStreamOfADeletedUser(t *testing.T) {
-	withLogins(t, func(t *testing.T, kafka *fakeKafka, logins *Logins) {
-		expect(t, logins, right("shop"), "accepted")
-		stream, stop := logins.Watch(t.Context(), right("shop"))
-		defer stop()
-		time.Sleep(time.Minute)
-		if stream.Err() != nil {
-			t.Fatal("the stream of a valid user has ended")
-		}
-		kafka.with(func() { kafka.deleted["shop"] = true })
-		time.Sleep(5 * time.Second)
-		if cause := context.Cause(stream); !httpd.HasStatus(cause, 401) {
-			t.Errorf("the stream's cause is %v", cause)
-		}
-	})
-}
-
 func TestTableOfLoginsIsBounded(t *testing.T) {
 	withLogins(t, func(t *testing.T, _ *fakeKafka, logins *Logins) {
 		for i := range maxLogins + 3 {
