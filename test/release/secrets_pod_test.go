@@ -86,7 +86,7 @@ func listenAsFirstNode(t *testing.T) *net.TCPListener {
 	return nil
 }
 
-// mockSecretsAPI serves GET, merge patches and the server-side apply that creates a Secret.
+// mockSecretsAPI serves GET, merge patches and the server-side apply that creates a Secret. Its namespace has no pods.
 type mockSecretsAPI struct {
 	mu      sync.Mutex
 	secrets secrets // guarded by mu
@@ -96,6 +96,10 @@ func (api *mockSecretsAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	api.mu.Lock()
 	defer api.mu.Unlock()
 	name := path.Base(r.URL.Path)
+	if name == "pods" {
+		_, _ = w.Write([]byte(`{"items":[]}`)) // the client reports a failure
+		return
+	}
 	stored, exists := api.secrets[name]
 	if !exists && !r.URL.Query().Has("fieldManager") {
 		w.WriteHeader(http.StatusNotFound)
