@@ -93,7 +93,9 @@ func Listen(o Options) (*Server, error) {
 func (s *Server) Addr() netip.AddrPort { return s.addr }
 
 // Start begins to answer.
-func (s *Server) Start() { s.sockets.Serve(s.ownHost(s.authenticated(s.limitDebugging(s.pages()))).ServeHTTP) }
+func (s *Server) Start() {
+	s.sockets.Serve(s.ownHost(s.authenticated(s.limitDebugging(s.pages()))).ServeHTTP)
+}
 
 // ownHost refuses, on a loopback address, what was sent to the name of another host. A
 // page in a browser can have its own name resolve to 127.0.0.1 and then read what is
