@@ -14,6 +14,7 @@ import (
 	"slices"
 
 	"barnabas/connect"
+	"barnabas/internal/base/posix"
 )
 
 // Key is the worker's property that lists the directories.
@@ -92,7 +93,22 @@ func (a Access) Absolute(path string) string {
 	return filepath.Join(a.home, path)
 }
 
-// OpenFile is os.OpenFile for a path that Check allows.
+// MakeHome creates the directory of Home unless it exists. Only code that is about to write there calls it, because
+// the parent can be read-only.
+func (a Access) MakeHome() error {
+	if a.home == "" {
+		return nil
+	}
+	if _, err := os.Stat(a.home); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := os.MkdirAll(a.home, 0o700); err != nil {
+		return fmt.Errorf("creating the directory of the connector's owner: %w", err)
+	}
+	return posix.SyncDir(filepath.Dir(a.home))
+}
+
+// OpenFile is os.OpenFile for a path that Check allows. With os.O_CREATE it also creates the directory of Home.
 func (a Access) OpenFile(path string, flag int, permissions fs.FileMode) (*os.File, error) {
 	if !a.confined {
 		return os.OpenFile(path, flag, permissions)
@@ -100,6 +116,11 @@ func (a Access) OpenFile(path string, flag int, permissions fs.FileMode) (*os.Fi
 	directory, name, err := a.locate(path)
 	if err != nil {
 		return nil, err
+	}
+	if flag&os.O_CREATE != 0 {
+		if err := a.MakeHome(); err != nil {
+			return nil, err
+		}
 	}
 	// The root refuses a link that locate could not follow, or that has been made since.
 	root, err := os.OpenRoot(directory)

@@ -72,3 +72,24 @@ func TestNoDirectoryAllowsNothingAndTheZeroValueAll(t *testing.T) {
 		t.Error("an access allows or refuses the wrong files")
 	}
 }
+
+func TestHomeIsCreatedByTheFirstWrite(t *testing.T) {
+	home := t.TempDir() + "/owners/pay"
+	access := Home(home, nil)
+	must(t, access.Check("out.txt"))
+	_, readErr := access.OpenFile("out.txt", os.O_RDONLY, 0)
+	_, outsideErr := access.OpenFile("../out.txt", os.O_WRONLY|os.O_CREATE, 0o600)
+	if _, err := os.Stat(home); !errors.Is(err, fs.ErrNotExist) || !errors.Is(readErr, fs.ErrNotExist) || !errors.Is(outsideErr, ErrNotAllowed) {
+		t.Fatalf("before a write: %v, %v, %v", err, readErr, outsideErr)
+	}
+	for range 2 {
+		file, err := access.OpenFile("out.txt", os.O_WRONLY|os.O_CREATE, 0o600)
+		must(t, err)
+		must(t, file.Close())
+	}
+	info, err := os.Stat(home)
+	must(t, err)
+	if info.Mode().Perm() != 0o700 {
+		t.Errorf("the mode is %v", info.Mode())
+	}
+}

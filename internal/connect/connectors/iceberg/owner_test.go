@@ -48,3 +48,15 @@ func TestACatalogLeadsAnOwnerToNothingOfTheWorker(t *testing.T) {
 		t.Error("a role is assumed without the connector's own keys")
 	}
 }
+
+func TestLocalTableCreatesTheOwnersDirectory(t *testing.T) {
+	home := filepath.Join(t.TempDir(), "team")
+	c := new(connector)
+	c.Confine(&confine.Limits{Owner: "team", Files: localfs.Home(home, nil)})
+	owned := &table{sink: &sink{connector: c}}
+	_, _, err := owned.locate("file://" + home + "/orders")
+	info, statErr := os.Stat(home)
+	if err != nil || statErr != nil || info.Mode().Perm() != 0o700 {
+		t.Errorf("got %v, %v, %v", info, err, statErr)
+	}
+}

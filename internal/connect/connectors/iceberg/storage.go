@@ -43,6 +43,11 @@ func (t *table) locate(location string) (objectstore.Store, string, error) {
 		if err != nil {
 			return nil, "", connect.Fatal(err)
 		}
+		if limits := t.sink.limits; limits != nil { // The store would create it with a wider mode.
+			if err := limits.Files.MakeHome(); err != nil {
+				return nil, "", err
+			}
+		}
 		return objectstore.Files("/"), strings.TrimLeft(allowed, "/"), nil
 	}
 	scheme, rest, _ := strings.Cut(location, "://")
