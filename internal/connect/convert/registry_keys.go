@@ -55,7 +55,7 @@ func defineConnection(k *connect.Keys) {
 	text := new(string)
 	k.Group("Registry")
 	k.String(text, prefix+"url", "", "The URLs of the schema registry, separated by commas. It is required unless the worker has this key.").Type("LIST").Importance("HIGH")
-	k.String(text, "basic.auth.credentials.source", "URL", "Where the user and password are: URL or USER_INFO.").Alias(prefix + "basic.auth.credentials.source")
+	k.String(text, "basic.auth.credentials.source", "URL", "Where the user and password are: URL, USER_INFO or SASL_INHERIT, which is the login for the worker's registry.").Alias(prefix + "basic.auth.credentials.source")
 	k.Password(text, "basic.auth.user.info", "The user and the password, separated by a colon.").Alias(prefix + "basic.auth.user.info")
 	k.String(text, "bearer.auth.credentials.source", "STATIC_TOKEN", "Where the bearer token is from; only STATIC_TOKEN is supported.").Alias(prefix + "bearer.auth.credentials.source")
 	k.Password(text, "bearer.auth.token", "The bearer token.").Alias(prefix + "bearer.auth.token")

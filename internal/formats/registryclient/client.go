@@ -92,6 +92,8 @@ type Client struct {
 	// otherLogin is a second Authorization, or "". prefersOther is set if the registry has accepted it last.
 	otherLogin   string
 	prefersOther atomic.Bool
+	// workersAddress has the URLs of a worker's registry, if this is the client of a converter that names another.
+	workersAddress string
 }
 
 // maxParsing bounds the schemas that are parsed at a time. One can take tens of megabytes.

@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"crypto/tls"
 	"encoding/base64"
+	"errors"
+	"fmt"
 	"maps"
+	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -41,10 +44,22 @@ func BasicAuthorization(userInfo string) string {
 	return "Basic " + base64.StdEncoding.EncodeToString([]byte(userInfo))
 }
 
+// ReadInheritingConfig is ReadConfig for a worker or a converter, which has Kafka's login unless it names another. So
+// basic.auth.credentials.source=SASL_INHERIT is the same as no such key, and sends that login to no further URL.
+func ReadInheritingConfig(property func(name string) string) (Config, error) {
+	return ReadConfig(func(name string) string {
+		value := property(name)
+		if value == "SASL_INHERIT" && strings.HasSuffix(name, "basic.auth.credentials.source") {
+			return ""
+		}
+		return value
+	})
+}
+
 // NewClient returns the client of a converter, whose properties are as for ReadConfig. The converter inherits what it does
 // not set, but nothing if it names a URL that the worker does not. Such a client gets its connections from newHTTP.
 func (i Inheritance) NewClient(property func(name string) string, newHTTP func(httpclient.Options) *http.Client) (*Client, error) {
-	own, err := ReadConfig(func(name string) string {
+	own, err := ReadInheritingConfig(func(name string) string {
 		if name == urlKey {
 			return cmp.Or(property(name), strings.Join(i.Worker.URLs, ","))
 		}
@@ -54,7 +69,9 @@ func (i Inheritance) NewClient(property func(name string) string, newHTTP func(h
 		return nil, err
 	}
 	if !i.isWorkersRegistry(own.URLs) {
-		return i.withLogins(newClient(own, newHTTP)), nil
+		c := newClient(own, newHTTP)
+		c.workersAddress = strings.Join(i.Worker.URLs, ",")
+		return i.withLogins(c), nil
 	}
 	own.TLS.RootCAs = cmp.Or(own.TLS.RootCAs, i.Worker.TLS.RootCAs)
 	hasLogin := own.Authorization != "" || len(own.TLS.Certificates) > 0
@@ -66,6 +83,24 @@ func (i Inheritance) NewClient(property func(name string) string, newHTTP func(h
 		own.TLS.Certificates = i.Worker.TLS.Certificates
 	}
 	return i.withLogins(New(own)), nil
+}
+
+// adviseInheritance adds the remedy to an error that the worker's connection may not have.
+func (c *Client) adviseInheritance(err error) error {
+	if c.workersAddress == "" || !isTLSOrLoginFailure(err) {
+		return err
+	}
+	return fmt.Errorf("%w; the converter's URL is not the worker's (%s), so it inherits neither trust store nor login; "+
+		"omit %s to use the worker's connection", err, c.workersAddress, urlKey)
+}
+
+func isTLSOrLoginFailure(err error) bool {
+	if refusal, ok := errors.AsType[*Error](err); ok {
+		return refusal.Status == http.StatusUnauthorized || refusal.mayExpectTLS
+	}
+	_, isUntrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	alert, isNetworkFailure := errors.AsType[*net.OpError](err)
+	return isUntrusted || errors.Is(err, http.ErrSchemeMismatch) || (isNetworkFailure && alert.Op == "remote error")
 }
 
 func (i Inheritance) isWorkersRegistry(urls []string) bool {

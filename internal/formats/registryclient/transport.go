@@ -30,6 +30,8 @@ type Error struct {
 	Message string `json:"message"`
 	// retryAfter is how long the registry wants no further request, or 0.
 	retryAfter time.Duration
+	// mayExpectTLS is set for the response that a server with TLS gives to plain HTTP.
+	mayExpectTLS bool
 }
 
 func (e *Error) Error() string { return fmt.Sprintf("schema registry error %d: %s", e.Code, e.Message) }
@@ -65,7 +67,7 @@ func (c *Client) call(ctx context.Context, method, path string, body, response a
 			retry.Sleep(ctx, firstPause<<(attempt/n-1))
 		}
 		at := (first + attempt) % n
-		err = c.callAndWait(ctx, method, c.config.URLs[at]+path, encoded, response)
+		err = c.adviseInheritance(c.callAndWait(ctx, method, c.config.URLs[at]+path, encoded, response))
 		if errors.Is(err, ErrUnavailable) {
 			return err // another attempt would come before the time that the registry has named
 		}
@@ -157,6 +159,7 @@ func (c *Client) send(ctx context.Context, out outgoing, response any) error {
 		refusal.Code = r.StatusCode
 		refusal.Message = http.StatusText(r.StatusCode)
 		if r.StatusCode == http.StatusBadRequest && request.URL.Scheme == "http" {
+			refusal.mayExpectTLS = true
 			refusal.Message += "; if the registry uses TLS, its URL must begin with https://"
 		}
 	}

@@ -24,7 +24,7 @@ func readSchemaRegistry(s *httpd.Settings, config *Config) registryclient.Config
 	for name, value := range s.Prefixed(prefix) {
 		properties[prefix+name] = value
 	}
-	registry, err := registryclient.ReadConfig(func(name string) string { return strings.TrimSpace(properties[name]) })
+	registry, err := registryclient.ReadInheritingConfig(func(name string) string { return strings.TrimSpace(properties[name]) })
 	if err != nil {
 		s.Fail(err)
 		return registryclient.Config{}

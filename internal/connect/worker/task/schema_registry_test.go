@@ -59,6 +59,7 @@ func TestConvertersInheritTheWorkersRegistry(t *testing.T) {
 	w := newOwnedWorld(t, "schema.registry.url="+own.URL, "value.converter="+avroConverter, "value.converter.basic.auth.user.info=worker:worker-secret")
 	const named, url, login = "value.converter=" + avroConverter, "value.converter.schema.registry.url=", "value.converter.basic.auth.user.info="
 	const owner = "barnabas.owner=shop"
+	const inherit = "value.converter.basic.auth.credentials.source=SASL_INHERIT"
 	override := "producer.override.sasl.jaas.config=" + w.kafka.Login("bank")[jaasKey]
 	for _, row := range []struct {
 		keys     []string
@@ -78,6 +79,12 @@ func TestConvertersInheritTheWorkersRegistry(t *testing.T) {
 		{[]string{owner, named, url + own.URL + "/other"}, own, "/"},
 		{[]string{owner, named, login + "shop:shop-secret"}, own, "shop/"},
 		{[]string{owner, "value.converter=BinaryData", "value.converter.delegate.converter.type=" + avroConverter}, own, "owners/shop"},
+		{[]string{named, inherit}, own, "worker/"},
+		{[]string{named, inherit, url + other.URL}, other, "/"},
+		{[]string{override, named, inherit}, own, "bank/"},
+		{[]string{owner, named, inherit}, own, "owners/shop"},
+		{[]string{owner, named, "value.converter.schema.registry.basic.auth.credentials.source=SASL_INHERIT"}, own, "owners/shop"},
+		{[]string{owner, named, inherit, url + other.URL}, other, "/"},
 		{[]string{override}, own, "bank/"},
 		{[]string{override, named}, own, "bank/"},
 		{[]string{override, named, url + other.URL, login + "worker:worker-secret"}, other, "bank/"},
@@ -105,7 +112,7 @@ func TestDefaultConverterWithItsOwnURLActsForTheOwner(t *testing.T) {
 
 func TestConnectorWithItsOwnLoginOutlivesAnUpgradeOfTheRegistry(t *testing.T) {
 	registry := startRegistry(t)
-	w := newOwnedWorld(t, "schema.registry.url="+registry.URL)
+	w := newOwnedWorld(t, "schema.registry.url="+registry.URL, "schema.registry.basic.auth.credentials.source=SASL_INHERIT")
 	c, err := w.runner.usable(sinkConfig("value.converter="+avroConverter, "consumer.override.sasl.jaas.config="+w.kafka.Login("bank")[jaasKey]))
 	must(t, err)
 	defer func() { must(t, c.Close()) }()
