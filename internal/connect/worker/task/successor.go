@@ -70,6 +70,9 @@ func (r *Runner) NoteDeleted(ctx context.Context, config map[string]string) erro
 		return err
 	}
 	facts := connect.Position{"connector.class": c.Report.Class}
+	if usesWorkersGroup(c.Connector) {
+		facts[workersGroupFact] = true
+	}
 	keys := endsOf(&c.Report)
 	for _, key := range slices.Concat(keys.input, keys.target) {
 		if sum := endDigest(&c.Report, config, key); sum != nil {
