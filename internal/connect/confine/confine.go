@@ -62,6 +62,22 @@ func (l *Limits) RequireTopic(ctx context.Context, op kmsg.ACLOperation, topic s
 	return l.Topic(ctx, op, topic)
 }
 
+// ChooseTopic returns the name of a topic that a source derives by default. That is usual, unless the owner may write
+// only to own, which is next to the source's other topics. It can block, so a task calls it once.
+func (l *Limits) ChooseTopic(ctx context.Context, usual, own string) string {
+	mayWrite := func(topic string) bool { return l.RequireTopic(ctx, kmsg.ACLOperationWrite, topic) == nil }
+	if !mayWrite(usual) && mayWrite(own) {
+		return own
+	}
+	return usual
+}
+
+// TopicAdviser is a source that derives topics besides those of its data.
+type TopicAdviser interface {
+	// AdviseOnTopic returns a sentence with the keys that move or turn off such a topic, and "" for any other.
+	AdviseOnTopic(topic string) string
+}
+
 // Path returns the name under which to open the path that a key has, or the key's mistake. An empty path stays empty.
 func (l *Limits) Path(key, path string) (string, error) {
 	if l == nil || path == "" {

@@ -72,6 +72,7 @@ type Config struct {
 
 	delimiter, transactionTopic     string
 	heartbeatPrefix, heartbeatTopic string
+	namesHeartbeats                 bool
 	heartbeatInterval               time.Duration
 	schemaNames, fieldNames         string
 	skipped                         []string
@@ -193,6 +194,7 @@ func (c *Config) defineTopics(k *connect.Keys) {
 	k.Millis(&c.heartbeatInterval, "heartbeat.interval.ms", 0, "Time between heartbeat records; 0 means none.").Min(0)
 	k.String(&c.heartbeatPrefix, "topic.heartbeat.prefix", "__debezium-heartbeat", "First part of the heartbeat topic's name; topic.prefix follows.").Alias("heartbeat.topics.prefix").Check(checkTopic)
 	k.String(&c.heartbeatTopic, "topic.heartbeat.name", "", "Whole name of the heartbeat topic.").Check(checkTopic)
+	c.namesHeartbeats = HasValue(k, "topic.heartbeat.prefix") || HasValue(k, "heartbeat.topics.prefix") || HasValue(k, "topic.heartbeat.name")
 }
 
 func (c *Config) defineSignals(k *connect.Keys) {

@@ -34,6 +34,7 @@
 //	blocking.go     requests for blocking snapshots
 //	added_tables.go the snapshot of a table that comes to match the lists
 //	signal.go       signals from a table or a topic
+//	topics.go       the topics of heartbeats and schema changes
 //	scratch.go      reusable memory for a row
 //	types.go        semantic types and binary values
 //	decimal.go      decimal values

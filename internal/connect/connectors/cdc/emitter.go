@@ -82,6 +82,8 @@ type Emitter struct {
 
 	heartbeatKey, heartbeatValue *connect.Schema
 	lastHeartbeat                time.Time
+	// heartbeatTopic and schemaChangeTopic are chosen at their first use.
+	heartbeatTopic, schemaChangeTopic string
 
 	// database is that of Connector. matchedEntries holds the entries of column lists and masks that matched a column
 	// when the task opened. clearKeys is set if earlier tasks did not hash key columns, and the user has not decided.
@@ -342,7 +344,10 @@ func (e *Emitter) Heartbeat(b connect.Batch) error {
 	s := &e.scratch
 	s.Reset()
 	e.lastHeartbeat = time.Now()
-	return e.Add(b, connect.Record{Topic: cmp.Or(c.heartbeatTopic, c.heartbeatPrefix+c.delimiter+c.TopicPrefix),
+	if e.heartbeatTopic == "" {
+		e.heartbeatTopic = c.chooseHeartbeatTopic(e.lifetime)
+	}
+	return e.Add(b, connect.Record{Topic: e.heartbeatTopic,
 		Key: s.Struct(e.heartbeatKey, connect.StringValue(c.TopicPrefix)), Value: s.Struct(e.heartbeatValue, connect.Int64Value(e.lastHeartbeat.UnixMilli()))})
 }
 

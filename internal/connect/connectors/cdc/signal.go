@@ -306,7 +306,7 @@ func (n *Incremental) pollTopic(ctx context.Context) error {
 	records, err := n.topic.consumer.TryPoll()
 	if err != nil {
 		// Capture goes on while the signal topic is unavailable.
-		n.emitter.task.WarnOnce("the signal topic cannot be read", "error", err.Error())
+		n.emitter.task.WarnOnce("the signal topic cannot be read; signal.kafka.topic names it", "error", err.Error())
 	}
 	for r := range records.All() {
 		n.state.NextSignal = r.Offset + 1

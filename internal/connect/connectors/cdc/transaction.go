@@ -24,7 +24,7 @@ func (x *transaction) init(c *Config) {
 	optional := func(name string, fields ...connect.Field) *connect.Schema {
 		return connect.MustSchema(connect.SchemaSpec{Type: connect.Struct, Optional: true, Name: name, Version: 1, Fields: fields})
 	}
-	x.topic = c.TopicPrefix + c.delimiter + c.transactionTopic
+	x.topic = c.topicUnderPrefix(c.transactionTopic)
 	x.counts = map[string]int64{}
 	x.block = optional("event.block", Required("id", connect.String), Required("total_order", connect.Int64), Required("data_collection_order", connect.Int64))
 	x.collection = optional("event.collection", Required("data_collection", connect.String), Required("event_count", connect.Int64))

@@ -32,7 +32,7 @@ type reporterSettings struct {
 
 // reportTopic is a topic for reports. An empty name turns it off.
 type reportTopic struct {
-	name                 string
+	name, nameKey        string
 	partitions, replicas int
 	key, value           reportFormat
 }
@@ -76,6 +76,7 @@ func (s *reporterSettings) checkLimits() error {
 }
 
 func (t *reportTopic) define(k *connect.Keys, prefix, name, doc string) {
+	t.nameKey = prefix + "name"
 	servers, _ := k.Lookup("reporter.bootstrap.servers")
 	if topic, _ := k.Lookup(prefix + "name"); strings.TrimSpace(servers) == "" && strings.TrimSpace(topic) != "" {
 		k.NoEffect("nothing is reported without reporter.bootstrap.servers", prefix+"name")
@@ -162,7 +163,7 @@ func (t *reportTopic) create(ctx context.Context, admin *client.Admin) error {
 		err = admin.CreateTopics(ctx, client.NewTopic{Name: t.name, Partitions: int32(max(t.partitions, 0)), ReplicationFactor: int16(max(t.replicas, 0))})
 	}
 	if err != nil && !errors.Is(err, client.ErrTopicExists) {
-		return fmt.Errorf("creating the reporter's topic %s: %w", t.name, err)
+		return fmt.Errorf("creating the reporter's topic %s, which %s moves or, if empty, turns off: %w", t.name, t.nameKey, err)
 	}
 	return nil
 }
@@ -234,7 +235,7 @@ func (r *reporter) flush(ctx context.Context) error {
 	if err == nil {
 		return nil
 	}
-	err = fmt.Errorf("writing to the reporter's topics: %w", err)
+	err = fmt.Errorf("writing to the reporter's topics, which %s and %s move or, if empty, turn off: %w", r.results.nameKey, r.errors.nameKey, err)
 	if ctx.Err() != nil || client.IsRetriable(err) || errors.Is(err, context.DeadlineExceeded) {
 		return err
 	}

@@ -62,7 +62,7 @@ func TestOffsetWaitsForTheReport(t *testing.T) {
 	servers := testnode.Start(t, kafkatest.Topic("done", 1, "max.message.bytes=200")).Addr()
 	r := newRig(t, func(w http.ResponseWriter, _ call) { reply(w, http.StatusOK, strings.Repeat("x", 1000)) })
 	r.open("reporter.bootstrap.servers="+servers, "reporter.result.topic.name=done", "reporter.error.topic.name=")
-	if err := r.deliver(r.records("a=1")...); !connect.IsFatal(err) {
+	if err := r.deliver(r.records("a=1")...); !connect.IsFatal(err) || !strings.Contains(err.Error(), "reporter.result.topic.name") {
 		t.Errorf("the error is %v", err)
 	}
 	r.wantCommitted(0)

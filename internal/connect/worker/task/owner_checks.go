@@ -11,6 +11,7 @@ import (
 	"barnabas/client"
 	"barnabas/connect"
 	"barnabas/internal/base/retry"
+	"barnabas/internal/connect/confine"
 	"barnabas/internal/connect/worker/plugins"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/services/access"
@@ -112,10 +113,22 @@ func (s *source) checkWrite(name string) error {
 		return err
 	}
 	if err := s.rights.requireTopic(s.owner.stopping, kmsg.ACLOperationWrite, topic.name); err != nil {
-		return err
+		return s.adviseOnTopic(topic.name, err)
 	}
 	topic.writableBy = rules
 	return nil
+}
+
+// adviseOnTopic adds the keys that move or turn off a topic to a refusal, if the connector has derived that topic.
+func (s *source) adviseOnTopic(topic string, err error) error {
+	adviser, ok := s.Instance.(confine.TopicAdviser)
+	if _, isRefusal := errors.AsType[*refusal](err); !ok || !isRefusal {
+		return err
+	}
+	if advice := adviser.AdviseOnTopic(topic); advice != "" {
+		return fmt.Errorf("%w\n%s", err, advice)
+	}
+	return err
 }
 
 // checkCreation fails if a topic does not exist and the owner may not create it. Brokers create a topic for a

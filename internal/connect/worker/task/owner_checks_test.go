@@ -90,8 +90,8 @@ func TestEachNamedResourceNeedsItsRight(t *testing.T) {
 	w := newOwnedWorld(t)
 	w.poll = emit("a")
 	w.grant("READ TOPIC data", "ALL TOPIC configs", "ALL TOPIC offsets", "ALL TOPIC _schemas", "WRITE TOPIC new-letters", "WRITE TOPIC write-only", "READ TOPIC read-only",
-		"READ TOPIC new-offsets", "WRITE TOPIC new-offsets", "ALL TOPIC closed")
-	w.kafka.AddACLs(t, "shop DENY READ TOPIC closed")
+		"READ TOPIC new-offsets", "WRITE TOPIC new-offsets", "ALL TOPIC closed", "CREATE TOPIC creatable")
+	w.kafka.AddACLs(t, "shop DENY READ TOPIC closed", "shop DENY CREATE TOPIC fixed")
 	for _, row := range []struct {
 		config map[string]string
 		want   string
@@ -106,6 +106,10 @@ func TestEachNamedResourceNeedsItsRight(t *testing.T) {
 		{sinkConfig("errors.deadletterqueue.topic.name=new-letters"), "lacks CREATE on TOPIC:new-letters"},
 		{sinkConfig("consumer.override.group.id=bank's"), `--allow read --group 'bank'\''s'`},
 		{sinkConfig("consumer.override.group.id=connect-other"), "lacks READ on GROUP:connect-other"},
+		{sinkConfig("errors.deadletterqueue.topic.name=absent"), "--allow write,create --topic absent"},
+		{sinkConfig("errors.deadletterqueue.topic.name=creatable"), "--allow write --topic creatable"},
+		{sinkConfig("errors.deadletterqueue.topic.name=fixed"), "--allow write --topic fixed"},
+		{sourceConfig("offsets.storage.topic=absent"), "--allow read,write,create --topic absent"},
 		{sourceConfig("offsets.storage.topic=write-only"), "lacks READ on TOPIC:write-only"},
 		{sourceConfig("offsets.storage.topic=read-only"), "lacks WRITE on TOPIC:read-only"},
 		{sourceConfig("offsets.storage.topic=new-offsets"), "lacks CREATE on TOPIC:new-offsets"},
@@ -125,7 +129,7 @@ func TestOwnedSourceStopsBeforeARecordThatItMayNotWrite(t *testing.T) {
 			w.poll = emit("data:1", "no name:2", "dogs:3", "data:4")
 			config := ofShop(sourceConfig("errors.tolerance=all", "transforms=r", "transforms.r.type=Route"))
 			w.start(config)
-			w.awaitStatus(Failed, "barnabas acl create shop --allow write --topic dogs")
+			w.awaitStatus(Failed, "barnabas acl create shop --allow write,create --topic dogs")
 			if offset, written := w.offset(config), len(w.read("dogs")); offset > "2" || written > 0 {
 				t.Fatalf("the offset is %q, and %d records are written", offset, written)
 			}
@@ -255,4 +259,13 @@ func TestCheckOfARecordDoesNotAllocate(t *testing.T) {
 	if n := testing.AllocsPerRun(1000, func() { must(t, errors.Join(s.checkWrite("data"), s.checkWrite("dogs"), s.checkOwner())) }); n > 0 {
 		t.Errorf("%v allocations", n)
 	}
+}
+
+func TestRefusalOfADerivedTopicNamesItsKey(t *testing.T) {
+	w := newOwnedWorld(t)
+	w.poll = emit("beats:1")
+	w.start(ofShop(sourceConfig("transforms=r", "transforms.r.type=Route")))
+	w.awaitStatus(Failed, "lacks WRITE", "--topic beats\nSet beats.topic.")
+	w.grant("WRITE TOPIC beats")
+	w.awaitStatus(Failed, "lacks CREATE", "--topic beats\nSet beats.topic.")
 }

@@ -25,6 +25,10 @@ func (*numberSource) Confine(*confine.Limits)  {}
 func (*listSink) Confine(*confine.Limits)      {}
 func (*textConverter) Confine(*confine.Limits) {}
 
+func (*numberSource) AdviseOnTopic(topic string) string {
+	return map[string]string{"beats": "Set beats.topic."}[topic]
+}
+
 // route sends each record to the topic before the colon in its value.
 type route struct{ confine.Harmless }
 

@@ -126,8 +126,32 @@ func (o *ownerRights) explain(rules *access.Rules, rights []access.Right) string
 	case rules.Denies(rules.Here("User:"+o.user), right):
 		return fmt.Sprintf("%s lacks %v, because an ACL denies it; an administrator can delete that ACL", owner, right)
 	}
-	return fmt.Sprintf("%s lacks %v; an administrator can grant it with: barnabas acl create %s --allow %s --%s %s", owner, right,
-		shellWord(o.user), strings.ToLower(acl.OperationName(right.Operation)), strings.ToLower(right.Resource.String()), shellWord(right.Name))
+	operations := o.missingOperations(rules, rights, right)
+	also := ""
+	if o.mayNeedCreation(rules, rights, right) {
+		operations = append(operations, "create")
+		also = ", and CREATE in case the topic does not exist,"
+	}
+	return fmt.Sprintf("%s lacks %v; an administrator can grant it%s with: barnabas acl create %s --allow %s --%s %s", owner, right, also,
+		shellWord(o.user), strings.Join(operations, ","), strings.ToLower(right.Resource.String()), shellWord(right.Name))
+}
+
+// missingOperations names those of the rights on the resource of first that the owner lacks.
+func (o *ownerRights) missingOperations(rules *access.Rules, rights []access.Right, first access.Right) (operations []string) {
+	for _, right := range rights {
+		if right.Resource == first.Resource && right.Name == first.Name && !o.hasACL(rules, right) {
+			operations = append(operations, strings.ToLower(acl.OperationName(right.Operation)))
+		}
+	}
+	return operations
+}
+
+// mayNeedCreation reports whether the connector writes to the topic of a missing right, and a grant of Create could help.
+// It does not look whether the topic exists, because Kafka hides that from a user without a right on it.
+func (o *ownerRights) mayNeedCreation(rules *access.Rules, rights []access.Right, missing access.Right) bool {
+	create := access.OnTopic(kmsg.ACLOperationCreate, missing.Name)
+	isWritten := missing.Resource == kmsg.ACLResourceTypeTopic && slices.Contains(rights, access.OnTopic(kmsg.ACLOperationWrite, missing.Name))
+	return isWritten && !o.hasACL(rules, create) && !rules.Denies(rules.Here("User:"+o.user), create)
 }
 
 // shellWord quotes a name that a shell would not take as it is, since an administrator may paste the command.

@@ -253,7 +253,7 @@ func (s *source) encodePart(record *connect.Record, part int) (err error) {
 func (s *source) send(record *connect.Record, done, skipped func(client.RecordMetadata)) error {
 	topic := s.lastTopic
 	if !topic.exists {
-		if err := s.createTopic(topic.name); err != nil {
+		if err := s.adviseOnTopic(topic.name, s.createTopic(topic.name)); err != nil {
 			return err
 		}
 		topic.exists = true

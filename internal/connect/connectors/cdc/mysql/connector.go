@@ -49,6 +49,9 @@ type Connector struct {
 	converters                  []converter
 }
 
+// AdviseOnTopic implements confine.TopicAdviser.
+func (c *Connector) AdviseOnTopic(topic string) string { return c.common.AdviseOnTopic(topic) }
+
 // Confine implements confine.Plugin.
 func (c *Connector) Confine(limits *confine.Limits) {
 	c.common.Limits = limits

@@ -58,7 +58,7 @@ func (t *schemaTopic) emit(b connect.Batch, c schemaChange) error {
 		changes = append(changes, s.Struct(t.change, connect.StringValue(kind), connect.StringValue(id), t.tableValue(c.table)))
 	}
 	database := connect.StringValue(c.id.Namespace)
-	return t.emitter.Add(b, connect.Record{Topic: t.config.common.TopicPrefix, Partition: new(int32), Key: s.Struct(t.key, database), Headers: t.emitter.ContextHeaders(),
+	return t.emitter.Add(b, connect.Record{Topic: t.emitter.SchemaChangeTopic(), Partition: new(int32), Key: s.Struct(t.key, database), Headers: t.emitter.ContextHeaders(),
 		Value: s.Struct(t.value, t.emitter.SourceValue(s, c.marker), connect.Int64Value(time.Now().UnixMilli()), database, connect.Value{},
 			connect.StringValue(c.statement), connect.ArrayValue(nil, changes))})
 }

@@ -48,6 +48,7 @@ type connector struct {
 
 	heartbeatInterval time.Duration
 	heartbeatTopic    string
+	namesHeartbeats   bool
 	errors            errorSettings
 }
 
@@ -97,6 +98,7 @@ func (c *connector) Define(k *connect.Keys) {
 	k.String(&c.partitionName, "offset.partition.name", "", "The name under which the offset is stored. The default consists of the hosts, the database and the collection.")
 	k.Millis(&c.heartbeatInterval, "heartbeat.interval.ms", 0, "The least time between heartbeat records, or 0 for none. The offset advances without them too.").Min(0)
 	k.String(&c.heartbeatTopic, "heartbeat.topic.name", "__mongodb_heartbeats", "The topic of heartbeat records.")
+	_, c.namesHeartbeats = k.Lookup("heartbeat.topic.name")
 	k.String(&c.errors.tolerance, "mongo.errors.tolerance", "none", "Whether an event that does not fit the output format fails the task (none) or is skipped (all).").
 		OneOf("none", "all").Alias("errors.tolerance")
 	k.Bool(&c.errors.log, "mongo.errors.log.enable", false, "Whether to log each event that is skipped for that reason.").Alias("errors.log.enable")

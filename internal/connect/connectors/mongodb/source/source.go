@@ -21,6 +21,8 @@ type source struct {
 	deployment deployment
 	partition  connect.Position
 	emitter    *emitter
+	// heartbeatsTo is the topic that this task has chosen for its heartbeats.
+	heartbeatsTo string
 
 	offset  offset // the last that was stored or marked, unless it is fresh
 	fresh   bool   // whether offset is a start that has not been committed
@@ -48,6 +50,9 @@ func (c *connector) OpenSource(ctx context.Context, task connect.SourceTask) (_ 
 	if s.offset.copying && !c.mayCopy() {
 		task.Log().Warn("the copy of the existing documents stays incomplete, because startup.mode is no longer copy_existing")
 		s.offset.copying = false
+	}
+	if c.heartbeatInterval > 0 {
+		s.heartbeatsTo = c.connection.Limits.ChooseTopic(ctx, c.heartbeatTopic, c.ownHeartbeatTopic())
 	}
 	s.explainStart()
 	if s.offset.token == nil && c.startupMode == modeCopy {
@@ -212,7 +217,7 @@ func (s *source) heartbeat(batch connect.Batch, token bson.Raw) error {
 	}
 	text, _ := position["_id"].(string)
 	key := connect.StringValue(text).As(connect.Primitive(connect.String, false))
-	if err := batch.Add(&connect.Record{Topic: s.heartbeatTopic, Key: key, Value: connect.Null(connect.Primitive(connect.Bytes, true))}); err != nil {
+	if err := batch.Add(&connect.Record{Topic: s.heartbeatsTo, Key: key, Value: connect.Null(connect.Primitive(connect.Bytes, true))}); err != nil {
 		return err
 	}
 	s.heartbeatAt = time.Now()

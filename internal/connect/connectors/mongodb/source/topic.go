@@ -1,6 +1,7 @@
 package source
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -145,4 +146,21 @@ func expand(template string, n namespace, separator string) string {
 	}
 	return strings.NewReplacer("{db}", n.database, "{sep}", separator, "{coll}", n.collection, "{sep_coll}", beside+n.collection,
 		"{coll_sep}", n.collection+beside, "{sep_coll_sep}", beside+n.collection+beside).Replace(template)
+}
+
+// ownHeartbeatTopic returns a name for the heartbeats that begins like the topics of the data, if all begin alike.
+func (c *connector) ownHeartbeatTopic() string {
+	prefix := cmp.Or(c.topics.prefix, c.stream.Database)
+	if prefix == "" || c.namesHeartbeats {
+		return c.heartbeatTopic
+	}
+	return prefix + c.topics.separator + c.heartbeatTopic
+}
+
+// AdviseOnTopic implements confine.TopicAdviser.
+func (c *connector) AdviseOnTopic(topic string) string {
+	if topic != c.heartbeatTopic && topic != c.ownHeartbeatTopic() {
+		return ""
+	}
+	return "The topic is for heartbeats: heartbeat.topic.name moves it, and heartbeat.interval.ms=0 turns it off."
 }
