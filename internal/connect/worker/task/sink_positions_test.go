@@ -262,7 +262,7 @@ func TestHistoryKeepsItsFormat(t *testing.T) {
 	history, err := w.runner.offsets.Load(t.Context(), "snk\thistory")
 	must(t, err)
 	for subject, want := range map[string]string{
-		`{"deleted":true}`: "map[connector.class:test.ListSinkConnector file:ba7816bf8f01cfea version:1]",
+		`{"deleted":true}`: "map[connector.class:test.ListSinkConnector file:ba7816bf8f01cfea version:1 workers.group:true]",
 		`{"topic":"data","topic_id":"` + w.dataID().String() + `"}`: "map[generation:0 version:1]",
 	} {
 		if got := fmt.Sprint(history[subject].Offset); got != want {
