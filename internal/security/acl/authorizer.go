@@ -1,6 +1,7 @@
 package acl
 
 import (
+	"strings"
 	"sync/atomic"
 
 	"barnabas/internal/base/immut"
@@ -79,6 +80,11 @@ func (a *Authorizer) Denies(c security.Client, op kmsg.ACLOperation, resource km
 // AllowsAny reports whether the client may do op with some resource of the type, whether or
 // not that resource exists. op must be one that no other operation implies.
 func (a *Authorizer) AllowsAny(c security.Client, op kmsg.ACLOperation, resource kmsg.ACLResourceType) bool {
+	return a.AllowsAnyWithin(c, op, resource, "")
+}
+
+// AllowsAnyWithin is AllowsAny for the resources whose names begin with a prefix.
+func (a *Authorizer) AllowsAnyWithin(c security.Client, op kmsg.ACLOperation, resource kmsg.ACLResourceType, prefix string) bool {
 	if a.superUsers[c.Principal] {
 		return true
 	}
@@ -91,6 +97,9 @@ func (a *Authorizer) AllowsAny(c security.Client, op kmsg.ACLOperation, resource
 	if n := tree.find(Wildcard); n != nil && immut.Len(n.literal) > 0 {
 		everything.visit(&n.literal)
 	}
+	if prefix != "" {
+		tree.visitPrefixes(prefix, everything.visit)
+	}
 	if everything.deny != nil || everything.allowed || (a.allowIfNoACL && !everything.hasACLs) {
 		return everything.deny == nil
 	}
@@ -99,7 +108,7 @@ func (a *Authorizer) AllowsAny(c security.Client, op kmsg.ACLOperation, resource
 			if key.principal != principal || key.resource != resource {
 				break
 			}
-			if s := newSearch(c, op); s.isGrantedBy(e) && !s.coveredByDeny(tree, e) {
+			if s := newSearch(c, op); strings.HasPrefix(e.Name, prefix) && s.isGrantedBy(e) && !s.coveredByDeny(tree, e) {
 				return true
 			}
 		}

@@ -106,11 +106,26 @@ func (x *Index) visitPatterns(resource kmsg.ACLResourceType, name string, visit 
 	}
 }
 
-// Names reports whether a pattern other than the wildcard applies to a resource.
-func (x *Index) Names(resource kmsg.ACLResourceType, name string) bool {
-	prefixed := false
-	n := x.trees[typeSlot(resource)].visitPrefixes(name, func(*byPrincipal) { prefixed = true })
-	return prefixed || (n != nil && immut.Len(n.literal) > 0 && name != Wildcard)
+// Naming describes the patterns, other than the wildcard, that apply to a resource. It is zero if there is none.
+type Naming struct {
+	// Exact is true if a literal pattern has the resource's name.
+	Exact bool
+	// Prefix is the longest of the prefixed patterns, or empty.
+	Prefix string
+}
+
+// Naming returns the patterns that apply to a resource.
+func (x *Index) Naming(resource kmsg.ACLResourceType, name string) (found Naming) {
+	for n, rest := x.trees[typeSlot(resource)], name; n != nil; n, rest = n.child(rest) {
+		if immut.Len(n.prefixed) > 0 {
+			found.Prefix = name[:len(name)-len(rest)]
+		}
+		if rest == "" {
+			found.Exact = immut.Len(n.literal) > 0 && name != Wildcard
+			break
+		}
+	}
+	return found
 }
 
 // Find returns the ACLs that the filter selects, in the order of Compare. It looks at all

@@ -7,6 +7,7 @@ import (
 
 	"barnabas/internal/httpd"
 	"barnabas/internal/security"
+	"barnabas/internal/security/acl"
 )
 
 // CodeForbidden is the error code for a missing right, as in Confluent's services.
@@ -85,15 +86,20 @@ type Rights struct {
 func (r Rights) IsAdministrator() bool { return r.caller == nil }
 
 // Has reports whether the caller has a right.
-func (r Rights) Has(right Right) bool {
+func (r Rights) Has(right Right) bool { return r.has(right, (*Rules).Allows) }
+
+// HasWithin reports whether the caller has a right on some resource whose name begins with that of the right.
+func (r Rights) HasWithin(right Right) bool { return r.has(right, (*Rules).AllowsWithin) }
+
+func (r Rights) has(right Right, allows func(*Rules, security.Client, Right) bool) bool {
 	c := r.caller
 	if c == nil {
 		return true
 	}
-	if !c.administrator && !r.rules.Allows(c.client, right) {
+	if !c.administrator && !allows(r.rules, c.client, right) {
 		return false
 	}
-	return c.onBehalfOf == "" || r.rules.Allows(c.represented(), right)
+	return c.onBehalfOf == "" || allows(r.rules, c.represented(), right)
 }
 
 // IsDenied reports whether an ACL explicitly denies the caller a right.
@@ -108,8 +114,8 @@ func (r Rights) IsDenied(right Right) bool {
 	return c.onBehalfOf != "" && r.rules.Denies(c.represented(), right)
 }
 
-// Names is Rules.Names.
-func (r Rights) Names(topic string) bool { return r.rules.Names(topic) }
+// Naming is Rules.Naming.
+func (r Rights) Naming(topic string) acl.Naming { return r.rules.Naming(topic) }
 
 // Principal returns the principal to name in a refusal. It is empty for an administrator.
 func (r Rights) Principal() string {

@@ -12,6 +12,7 @@ import (
 	"barnabas/client"
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/httpd"
+	"barnabas/internal/security/acl"
 	"barnabas/internal/services/access"
 	"barnabas/internal/testnode/secured"
 	"barnabas/kafkatest"
@@ -91,7 +92,7 @@ func TestCallerHasTheRightsOfItsACLs(t *testing.T) {
 	node.AddACLs(t, "pay ALLOW READ TOPIC *")
 	expectReads(t, gate, [3]string{"pay", "shop.a", "yes"})
 	for topic, want := range map[string]bool{"shop.a": true, "free": false, "com.Order": false, "*": false} {
-		if got := gate.Rules().Names(topic); got != want {
+		if got := gate.Rules().Naming(topic) != (acl.Naming{}); got != want {
 			t.Errorf("%s is named: %v", topic, got)
 		}
 	}

@@ -90,10 +90,18 @@ func (r *Rules) Denies(c security.Client, right Right) bool {
 	return r == nil || r.authorizer.Denies(c, right.Operation, right.Resource, right.Name)
 }
 
-// Names reports whether the pattern of some ACL matches a topic. Neither * nor the ACLs of Barnabas's
+// AllowsWithin reports whether a client has a right on some resource whose name begins with that of the right.
+func (r *Rules) AllowsWithin(c security.Client, right Right) bool {
+	return r != nil && (r.facts.NoAuthorizer || r.authorizer.AllowsAnyWithin(c, right.Operation, right.Resource, right.Name))
+}
+
+// Naming returns the patterns of ACLs that match a topic. Neither * nor the ACLs of Barnabas's
 // services count, because they do not show that a team has claimed the name.
-func (r *Rules) Names(topic string) bool {
-	return r != nil && r.ofUsers.Names(kmsg.ACLResourceTypeTopic, topic)
+func (r *Rules) Naming(topic string) acl.Naming {
+	if r == nil {
+		return acl.Naming{}
+	}
+	return r.ofUsers.Naming(kmsg.ACLResourceTypeTopic, topic)
 }
 
 // Here returns a principal as the brokers would see it if it connected from the service.

@@ -29,8 +29,15 @@ const meaningAdvice = "add a new field instead or, if every consumer reads a rec
 	"or set the subject's compatibility to NONE for this one version (barnabas manual registry/schema-compatibility#changes-of-meaning)"
 
 // sharedAdvice follows the problems that the level NONE would have accepted.
-const sharedAdvice = "all users share this subject, so it is checked at level BACKWARD until an administrator sets NONE on the subject itself " +
+const sharedAdvice = "other users share this subject, so it is checked at level BACKWARD until an administrator sets NONE on the subject itself " +
 	"or gives it to a team (barnabas manual registry/rights#shared-subjects)"
+
+// removalAdvice follows the removals from a shared subject.
+const removalAdvice = "other users share this subject, so a new version may only add; to remove something you need an ACL that names the subject " +
+	"as a topic and allows Write (barnabas manual registry/rights#shared-subjects)"
+
+// descriptorSubject is an import from which Protobuf's own releases remove options. Records do not hold them.
+const descriptorSubject = "google/protobuf/descriptor.proto"
 
 // incompatibilities returns why the candidate cannot follow the versions under a configuration. It reports
 // the newest version with which there is a problem.
@@ -122,10 +129,28 @@ func (s *Snapshot) unlessAllowed(problems []string, reader, writer side, policy 
 	return problems
 }
 
-// raisesLevel implements Request.MustBeCompatible.
-func (s *Snapshot) raisesLevel(c *candidate, config Config) bool {
+// onlyAdds reports whether the limits of Request.IsShared apply.
+func (s *Snapshot) onlyAdds(c *candidate) bool {
 	own, set := s.configs.Get(c.subject)
-	return c.MustBeCompatible && !c.Force && config.Level == "NONE" && (!set || own.Level != "NONE")
+	return c.IsShared && !c.Force && (!set || own.Level != "NONE")
+}
+
+// removals returns what the last of the versions has and the candidate lacks. A serializer that uses the
+// latest version would silently drop it.
+func (s *Snapshot) removals(c *candidate, versions []*Version) []string {
+	if _, name := Split(c.subject); len(versions) == 0 || name == descriptorSubject {
+		return nil
+	}
+	latest := versions[len(versions)-1]
+	old, err := s.parseVersion(latest)
+	if err != nil {
+		return []string{fmt.Sprintf("version %d cannot be compared: %v", latest.Version, err)}
+	}
+	removed := schemas.Removals(c.schema, old)
+	if len(removed) == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("the new schema does not keep all of version %d: %s", latest.Version, strings.Join(removed, ", ")), removalAdvice}
 }
 
 // problems returns why the candidate cannot follow the versions under a configuration.
@@ -136,13 +161,16 @@ func (s *Snapshot) problems(c *candidate, config Config, versions []*Version) (p
 	if err != nil {
 		return nil, err
 	}
-	raised := s.raisesLevel(c, config)
+	raised := s.onlyAdds(c) && config.Level == "NONE"
 	if raised {
 		config.Level = "BACKWARD"
 	}
 	found := s.incompatibilities(c, config, config.sameGroup(c.Metadata, versions))
 	if raised && len(found) > 0 {
 		found = append(found, sharedAdvice)
+	}
+	if len(found) == 0 && s.onlyAdds(c) {
+		found = s.removals(c, versions)
 	}
 	return append(problems, found...), nil
 }

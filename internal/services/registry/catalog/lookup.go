@@ -29,8 +29,9 @@ type Request struct {
 	// Normalize and Force are the query parameters of those names.
 	Normalize bool `json:"-"`
 	Force     bool `json:"-"`
-	// MustBeCompatible replaces the level NONE with BACKWARD, unless the subject itself has that level.
-	MustBeCompatible bool `json:"-"`
+	// IsShared says that the caller shares the subject with others. Unless the subject itself has the level NONE,
+	// the schema must then keep all that the latest version has, and BACKWARD replaces an inherited NONE.
+	IsShared bool `json:"-"`
 }
 
 // IsSelfContained reports whether the request has its whole schema, and takes no part of it from the subject.

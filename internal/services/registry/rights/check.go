@@ -18,8 +18,9 @@ import (
 type ACLs interface {
 	IsAdministrator() bool
 	Has(access.Right) bool
+	HasWithin(access.Right) bool
 	IsDenied(access.Right) bool
-	Names(topic string) bool
+	Naming(topic string) acl.Naming
 	Principal() string
 }
 
@@ -54,7 +55,7 @@ func (a Action) operations() []kmsg.ACLOperation {
 	panic("BUG: unknown action " + a)
 }
 
-// isCommon reports whether any login may do it with a shared subject.
+// isCommon reports whether all who share a subject may do it.
 func (a Action) isCommon() bool { return a == Describe || a == Read || a == Register }
 
 // Judge decides for one caller in one state. Subjects passed to it are canonical.
@@ -69,16 +70,27 @@ func (j Judge) May(a Action, scope string) bool {
 	if j.ACLs.IsAdministrator() {
 		return true
 	}
-	o := ownerOf(scope, j.ACLs.Names)
+	o := ownerOf(scope, j.ACLs.Naming)
 	if o.kind == ofCluster {
 		return a == Describe || a == Read || (a == Configure && j.ACLs.Has(onSettings()))
 	}
 	return slices.ContainsFunc(a.operations(), func(op kmsg.ACLOperation) bool {
-		if o.kind == shared {
-			return a.isCommon() && !j.ACLs.IsDenied(access.OnTopic(op, o.topic))
+		right := access.OnTopic(op, o.topic)
+		if o.kind != shared && j.ACLs.Has(right) {
+			return true
 		}
-		return j.ACLs.Has(access.OnTopic(op, o.topic))
+		return a.isCommon() && j.shares(o, op) && !j.ACLs.IsDenied(right)
 	})
+}
+
+// shares reports whether the caller is among those who share a subject: everybody or, for a subject that a prefix
+// claims, those with the operation on some topic within the longest such prefix.
+func (j Judge) shares(o owner, op kmsg.ACLOperation) bool {
+	if o.kind != claimed {
+		return o.kind == shared
+	}
+	prefix := j.ACLs.Naming(o.topic).Prefix
+	return prefix != "" && j.ACLs.HasWithin(access.OnTopic(op, prefix))
 }
 
 // onSettings returns the right to change what affects all subjects.
@@ -89,7 +101,7 @@ func (j Judge) Check(a Action, scope string) error {
 	if j.May(a, scope) {
 		return nil
 	}
-	o := ownerOf(scope, j.ACLs.Names)
+	o := ownerOf(scope, j.ACLs.Naming)
 	what := fmt.Sprintf("%s the subject %.300q", a, scope)
 	switch {
 	case o.kind == ofCluster && a == Configure:

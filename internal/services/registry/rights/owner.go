@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode"
 
+	"barnabas/internal/security/acl"
 	"barnabas/internal/services/registry/catalog"
 )
 
@@ -32,8 +33,8 @@ type owner struct {
 	topic string
 }
 
-// ownerOf finds the topic of a subject. isNamed reports whether an ACL names a topic.
-func ownerOf(subject string, isNamed func(topic string) bool) owner {
+// ownerOf finds the topic of a subject. naming returns the patterns of ACLs that name a topic.
+func ownerOf(subject string, naming func(topic string) acl.Naming) owner {
 	_, name := catalog.Split(subject)
 	if name == "" {
 		return owner{kind: ofCluster}
@@ -42,23 +43,46 @@ func ownerOf(subject string, isNamed func(topic string) bool) owner {
 	if hasTopic && (record == "key" || record == "value") {
 		return owner{kind: ofTopic, topic: topic}
 	}
-	// Both a topic and a record's name can have hyphens.
-	for longest, _, found := cutRecord(name[:min(len(name), maxTopicBytes+1)]); found; longest, _, found = cutRecord(longest) {
-		if isNamed(longest) && isFile(name) {
-			return owner{kind: claimed, topic: longest}
-		}
-		if isNamed(longest) {
-			return owner{kind: ofTopic, topic: longest}
-		}
-	}
+	hasNamespace := hasTopic && isQualified(record) && !isFile(name)
+	best, bestRank := bestCandidate(name, naming)
+	ownRank := rank(name, naming)
 	switch {
-	case isNamed(name):
+	case hasNamespace && rank(topic, naming) > 0:
+		// A name with a namespace is Avro's or Protobuf's, and has no hyphen.
+		return owner{kind: ofTopic, topic: topic}
+	case bestRank > 0 && !isFile(name):
+		return owner{kind: ofTopic, topic: best}
+	case bestRank > ownRank:
+		return owner{kind: claimed, topic: best}
+	case ownRank > 0:
 		return owner{kind: claimed, topic: name}
-	case hasTopic && isQualified(record) && !isFile(name):
+	case hasNamespace:
 		// Otherwise the removal of a topic's last ACL would open its subjects to everybody.
 		return owner{kind: ofTopic, topic: topic}
 	}
 	return owner{kind: shared, topic: name}
+}
+
+// bestCandidate returns the text before a hyphen that has the highest rank, and the longest of those.
+// Both a topic and a record's name can have hyphens.
+func bestCandidate(name string, naming func(string) acl.Naming) (best string, bestRank int) {
+	for topic, _, found := cutRecord(name[:min(len(name), maxTopicBytes+1)]); found; topic, _, found = cutRecord(topic) {
+		if r := rank(topic, naming); r > bestRank {
+			best = topic
+			bestRank = r
+		}
+	}
+	return best, bestRank
+}
+
+// rank is higher the more specific a pattern names a topic, and zero if none does. The longer pattern is the more
+// specific, so that the topic shop takes nothing from the prefix shop-pay. An exact name precedes a prefix of its length.
+func rank(topic string, naming func(string) acl.Naming) int {
+	n := naming(topic)
+	if n.Exact {
+		return 2*len(topic) + 1
+	}
+	return 2 * len(n.Prefix)
 }
 
 // cutRecord cuts a name at its last hyphen, unless nothing precedes that.

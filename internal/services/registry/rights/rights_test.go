@@ -21,6 +21,10 @@ func (a alice) Has(r access.Right) bool {
 	return a.Allows(security.Client{Principal: a.Principal()}, r)
 }
 
+func (a alice) HasWithin(r access.Right) bool {
+	return a.AllowsWithin(security.Client{Principal: a.Principal()}, r)
+}
+
 func (a alice) IsDenied(r access.Right) bool {
 	return a.Denies(security.Client{Principal: a.Principal()}, r)
 }
@@ -52,7 +56,8 @@ func judgeWith(t *testing.T, lines string) Judge {
 func TestASubjectBelongsToItsTopic(t *testing.T) {
 	longest := strings.Repeat("t", maxTopicBytes)
 	named := judgeWith(t, "bob ALLOW READ TOPIC orders, bob ALLOW READ TOPIC orders-eu, bob ALLOW READ TOPIC shop.*, bob DENY READ TOPIC pay-*,"+
-		"bob ALLOW READ TOPIC *, barnabas-backup ALLOW READ TOPIC sales.Order, bob ALLOW READ GROUP sales.*, bob ALLOW READ TOPIC "+longest).ACLs.Names
+		"bob ALLOW READ TOPIC shop.sales, bob ALLOW READ TOPIC orders-pay*, bob ALLOW READ TOPIC web, bob ALLOW READ TOPIC web*,"+
+		"bob ALLOW READ TOPIC *, barnabas-backup ALLOW READ TOPIC sales.Order, bob ALLOW READ GROUP sales.*, bob ALLOW READ TOPIC "+longest).ACLs.Naming
 	for subject, want := range map[string]owner{
 		"":                          {kind: ofCluster},
 		":.test:":                   {kind: ofCluster},
@@ -67,6 +72,13 @@ func TestASubjectBelongsToItsTopic(t *testing.T) {
 		"orders-eu-sales.Order":     {ofTopic, "orders-eu"},
 		"orders-my-sales.Order":     {ofTopic, "orders"},
 		"shop.a-b-sales.Order":      {ofTopic, "shop.a-b"},
+		"shop.a-b-Order":            {ofTopic, "shop.a-b"},
+		"shop.sales-order-created":  {ofTopic, "shop.sales"},
+		"shop.sales-eu-sales.Order": {ofTopic, "shop.sales-eu"},
+		"web-order-created":         {ofTopic, "web"},
+		"orders-eu-order-created":   {ofTopic, "orders-eu"},
+		"orders-pay.in-Created":     {ofTopic, "orders-pay.in"},
+		"orders-pay/money.proto":    {claimed, "orders-pay/money.proto"},
 		"un-known-sales.v1.Order":   {ofTopic, "un-known"},
 		longest + "-Order":          {ofTopic, longest},
 		"orders":                    {claimed, "orders"},
@@ -96,6 +108,7 @@ func TestASubjectBelongsToItsTopic(t *testing.T) {
 func TestEachActionNeedsItsRight(t *testing.T) {
 	all := []Action{Describe, Read, Register, Override, Delete, Configure}
 	const ofBob = "bob ALLOW ALL TOPIC t"
+	const ofTeam = "bob ALLOW ALL TOPIC s.*,"
 	for _, row := range []struct {
 		acls, scope string
 		want        []Action
@@ -114,6 +127,16 @@ func TestEachActionNeedsItsRight(t *testing.T) {
 
 		{ofBob, "t", nil},
 		{"alice ALLOW ALL TOPIC t", "t", all},
+
+		{ofTeam + "alice ALLOW WRITE TOPIC s.t", "s.Order", []Action{Describe, Read, Register}},
+		{ofTeam + "alice ALLOW ALL TOPIC s.t*", "s.Order", []Action{Describe, Read, Register}},
+		{ofTeam + "alice ALLOW READ TOPIC s.t", "s.Order", []Action{Describe, Read}},
+		{ofTeam + "alice ALLOW ALL TOPIC s.t", "s.u-value", nil},
+		{ofTeam + "alice ALLOW ALL TOPIC p.*", "s.Order", nil},
+		{ofTeam + "alice ALLOW ALL TOPIC s.t, bob ALLOW ALL TOPIC s.O*", "s.Order", nil},
+		{ofTeam + "alice ALLOW ALL TOPIC s.t, alice DENY ALL TOPIC s.t", "s.Order", nil},
+		{ofTeam + "alice ALLOW ALL TOPIC s.t, alice DENY ALL TOPIC s.Order", "s.Order", nil},
+		{"bob ALLOW ALL TOPIC s.Order, alice ALLOW ALL TOPIC s.t", "s.Order", nil},
 
 		{"", "a.Order", []Action{Describe, Read, Register}},
 		{"alice ALLOW ALL TOPIC *, alice ALLOW ALTER_CONFIGS CLUSTER kafka-cluster", "a.Order", []Action{Describe, Read, Register}},

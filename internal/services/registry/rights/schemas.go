@@ -69,7 +69,7 @@ func (j Judge) mayBeImport(subject string, r catalog.Request) bool {
 	return j.isClaimed(subject) && r.IsSelfContained() && j.checkReferences(subject, r) == nil
 }
 
-func (j Judge) isClaimed(subject string) bool { return ownerOf(subject, j.ACLs.Names).kind == claimed }
+func (j Judge) isClaimed(subject string) bool { return ownerOf(subject, j.ACLs.Naming).kind == claimed }
 
 // checkReferences enforces invariant 2. Errors and responses quote what a schema refers to.
 func (j Judge) checkReferences(subject string, r catalog.Request) error {
@@ -92,7 +92,7 @@ func (j Judge) isPublic(subject string, number int32) bool {
 
 // Limit returns a request as it applies to the caller in a subject that is no alias.
 func (j Judge) Limit(subject string, r catalog.Request) catalog.Request {
-	r.MustBeCompatible = !j.ACLs.IsAdministrator() && ownerOf(subject, j.ACLs.Names).kind == shared
+	r.IsShared = j.May(Register, subject) && !j.May(Override, subject)
 	return r
 }
 
