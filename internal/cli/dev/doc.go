@@ -8,13 +8,14 @@
 //	dev.properties             what is fixed at creation: ids, size and ports
 //	node-N/server.properties   rewritten at every start
 //	node-N/server.log          the node's log; server.log.1 is that of the previous run
+//	node-N/audit.log           with --secure, the audit log, which the node rotates
 //	node-N/data-M/             the node's log directories
 //	remote/                    with --tiered, the store of tiered topics
 //	backup/                    with --backup, the store of the backup
 //	security/                  with --secure, the files of package secure; profile.properties is rewritten at every start
 //	owners/USER/               with --secure, the files and secrets of a user's connectors
 //	demo.properties            with --demo, how its connectors reach the registry; rewritten at every start
-//	NAME.log                   the log of each service
+//	NAME.log                   the log of each service, across runs; a start moves a full one to NAME.log.1
 //
 // Invariants:
 //

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"maps"
 	"net"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -116,7 +115,7 @@ func (c *cluster) startService(ctx context.Context, name string,
 			return s
 		}
 	}
-	log, err := os.Create(filepath.Join(c.dir, name+".log"))
+	log, err := openServiceLog(filepath.Join(c.dir, name+".log"))
 	if err != nil {
 		s.err = err
 		return s

@@ -47,6 +47,7 @@ func (c *cluster) settings(id int, overrides map[string]string) map[string]strin
 	values["min.insync.replicas"] = secure.MinISR(c.nodes)
 	if c.secure {
 		maps.Copy(values, c.security().NodeSettings(id))
+		values["barnabas.audit.file"] = filepath.Join(c.nodeDir(id), secure.AuditFile)
 	}
 	if c.tiering != tieringOff {
 		maps.Copy(values, c.tieringSettings())

@@ -33,6 +33,9 @@ const (
 	listenerFile = "admin-listener.properties"
 )
 
+// AuditFile is the name of a node's audit log, which is beside its log directories.
+const AuditFile = "audit.log"
+
 // Dir is the absolute path of the directory with a cluster's credentials.
 type Dir string
 

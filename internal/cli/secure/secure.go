@@ -202,6 +202,7 @@ func (p plan) settings(id int) map[string]string {
 	s := p.dir.NodeSettings(id)
 	setIdentity(s, id, p.hosts[id-1], p.portOf(id), id <= maxControllers)
 	s["log.dirs"] = filepath.Join(p.dataDir, fmt.Sprint("node-", id), "data")
+	s["barnabas.audit.file"] = filepath.Join(p.dataDir, fmt.Sprint("node-", id), AuditFile)
 	s[quorumServersKey] = p.join(maxControllers, func(id int) string { return p.address(id, 1) })
 	s["min.insync.replicas"] = MinISR(len(p.hosts))
 	return s

@@ -66,3 +66,14 @@ func TestRejectedCommandLineWritesNothing(t *testing.T) {
 		t.Errorf("the directory holds %v, %v", entries, err)
 	}
 }
+
+func TestEachNodeHasAnAuditLogBesideItsData(t *testing.T) {
+	dir := Dir(filepath.Join(t.TempDir(), "cluster"))
+	if out, code := run(string(dir), "--nodes 2 --data-dir /var/lib/barnabas"); code != 0 {
+		t.Fatal(out)
+	}
+	values, err := readProperties(dir.NodeFile(2, serverFile))
+	if got := values["barnabas.audit.file"]; err != nil || got != "/var/lib/barnabas/node-2/audit.log" {
+		t.Errorf("%q, %v", got, err)
+	}
+}
