@@ -13,5 +13,6 @@
 //   - compatibility.go, compatibility_keywords.go, term.go, pattern_search.go: the proof of compatibility.
 //   - shape.go, shape_compare.go, shape_containers.go: the prediction of Confluent's result, which proves nothing.
 //   - meaning_changes.go: the logical types of Connect's converters.
+//   - removals.go: what a new version lacks of an earlier one.
 //   - example.go, example_scalar.go: example records.
 package jsonschema

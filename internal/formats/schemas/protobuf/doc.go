@@ -34,6 +34,7 @@
 //	plan.go           messages as conversion and comparison use them
 //	compatibility.go  whether one schema reads data of another
 //	meaning_changes.go  integers that a reader would truncate
+//	removals.go       what a new version lacks of an earlier one
 //	messages.go       messages by name
 //	encode.go         JSON to the binary encoding
 //	decode.go         the binary encoding to JSON
