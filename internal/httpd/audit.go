@@ -32,11 +32,9 @@ func (s *Server) audit(r *Request, path string) {
 	}
 	peer, _ := netip.ParseAddrPort(r.RemoteAddr) // a listener has only TCP
 	err := auditline.Log(r.Context(), s.log, s.service.Name, auditline.Event{
-		Kind: auditline.Change,
-		Client: auditline.Client{
-			Principal:  cmp.Or(r.Author.Principal, r.certifiedPrincipal()),
-			OnBehalfOf: r.Author.OnBehalfOf, Address: peer.Addr(), Forwarded: r.Author.Forwarded,
-		},
+		Kind:       auditline.Change,
+		Principal:  cmp.Or(r.Author.Principal, r.certifiedPrincipal()),
+		OnBehalfOf: r.Author.OnBehalfOf, Address: peer.Addr(), Forwarded: r.Author.Forwarded,
 		Request: r.route.Change, Resource: cmp.Or(r.Resource, path), Details: r.details, Error: r.describeFailure(),
 	})
 	if err != nil {

@@ -43,6 +43,12 @@ func (cl *cluster) createToken(requester, owner string) kafka.ErrorCode {
 	return code
 }
 
+func (cl *cluster) mustCreateToken(requester, owner string) {
+	if code := cl.createToken(requester, owner); code != 0 {
+		cl.t.Fatalf("the token of %s for %s: %v", requester, owner, code)
+	}
+}
+
 func (cl *cluster) expectTokens(want map[string]int) {
 	got := map[string]int{}
 	for r := range immut.Values(cl.image().Tokens) {
@@ -57,9 +63,9 @@ func TestTokensEndWithTheLastCredentialOfTheirOwner(t *testing.T) {
 	cl := clusterWithTokens(t)
 	cl.setCredential("ann", scram.SHA256)
 	cl.setCredential("ann", scram.SHA512)
-	cl.createToken("User:ann", "User:ann")
-	cl.createToken("User:admin", "User:ann")
-	cl.createToken("User:ann", "User:bob")
+	cl.mustCreateToken("User:ann", "User:ann")
+	cl.mustCreateToken("User:admin", "User:ann")
+	cl.mustCreateToken("User:ann", "User:bob")
 	cl.deleteCredential("ann", scram.SHA256)
 	cl.setCredential("ann", scram.SHA512)
 	cl.expectTokens(map[string]int{"User:ann": 2, "User:bob": 1})
@@ -71,7 +77,7 @@ func TestManyTokensDoNotProtectAUser(t *testing.T) {
 	cl := clusterWithTokens(t)
 	cl.setCredential("ann", scram.SHA256)
 	for range maxRecords {
-		cl.createToken("User:ann", "User:ann")
+		cl.mustCreateToken("User:ann", "User:ann")
 	}
 	cl.expectTokens(map[string]int{"User:ann": maxRecords})
 	cl.deleteCredential("ann", scram.SHA256)

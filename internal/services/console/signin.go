@@ -9,7 +9,6 @@ import (
 	"barnabas/internal/clientopt"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/access"
-	"barnabas/internal/services/console/backend"
 	"barnabas/internal/services/console/openid"
 )
 
@@ -198,7 +197,7 @@ func (c credentials) login(mechanism string) (identity, error) {
 	if err != nil {
 		return identity{}, httpd.Errorf(400, "The credentials cannot be used: %v", err)
 	}
-	return identity{Login: backend.Login{User: name, SASL: clientopt.SASL(sasl), Authorization: given.Authorization()}, credentials: given}, nil
+	return identity{User: name, SASL: clientopt.SASL(sasl), Authorization: given.Authorization(), credentials: given}, nil
 }
 
 // tokenSubject returns a name to show for a token. Only the brokers verify it.

@@ -28,7 +28,7 @@ func TestRestoredTableReplacesItsCopy(t *testing.T) {
 	k.expect("t r 1 10; t c 2 20")
 	// The task sees the database between the steps of the restore.
 	var steps []string
-	for _, step := range strings.Split(dump, "-- Name: ") {
+	for step := range strings.SplitSeq(dump, "-- Name: ") {
 		steps = append(steps, strings.NewReplacer(`\restrict`, "--", `\unrestrict`, "--").Replace("-- "+step))
 	}
 	k.sql("%s", steps[0])

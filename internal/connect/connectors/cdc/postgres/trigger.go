@@ -135,11 +135,11 @@ func (c *connector) memberTriggers() string {
 
 // triggerRemoval returns the statements that drop the function and its triggers. Nothing may cascade.
 func (c *connector) triggerRemoval() string {
-	var statements string
+	var statements strings.Builder
 	for _, name := range []string{c.startTriggerName(), c.triggerName()} {
-		statements += fmt.Sprintf("ALTER EXTENSION plpgsql DROP EVENT TRIGGER %[1]s; DROP EVENT TRIGGER %[1]s; ", quote(name))
+		fmt.Fprintf(&statements, "ALTER EXTENSION plpgsql DROP EVENT TRIGGER %[1]s; DROP EVENT TRIGGER %[1]s; ", quote(name))
 	}
-	return statements + fmt.Sprintf("ALTER EXTENSION plpgsql DROP FUNCTION %[1]s; DROP FUNCTION %[1]s", c.triggerFunction())
+	return statements.String() + fmt.Sprintf("ALTER EXTENSION plpgsql DROP FUNCTION %[1]s; DROP FUNCTION %[1]s", c.triggerFunction())
 }
 
 // triggerState is the trigger of the connector's slot.
