@@ -108,7 +108,8 @@ func (a Access) MakeHome() error {
 	return posix.SyncDir(filepath.Dir(a.home))
 }
 
-// OpenFile is os.OpenFile for a path that Check allows. With os.O_CREATE it also creates the directory of Home.
+// OpenFile is os.OpenFile for a path that Check allows. With os.O_CREATE it also creates the directory of Home,
+// and those between it and the file.
 func (a Access) OpenFile(path string, flag int, permissions fs.FileMode) (*os.File, error) {
 	if !a.confined {
 		return os.OpenFile(path, flag, permissions)
@@ -128,11 +129,31 @@ func (a Access) OpenFile(path string, flag int, permissions fs.FileMode) (*os.Fi
 		return nil, err
 	}
 	defer func() { _ = root.Close() }() // nothing was written to it
+	if flag&os.O_CREATE != 0 && a.home != "" {
+		if err := makeParents(root, name); err != nil {
+			return nil, err
+		}
+	}
 	file, err := root.OpenFile(name, flag, permissions)
 	if failure, ok := errors.AsType[*fs.PathError](err); ok {
 		failure.Path = path
 	}
 	return file, err
+}
+
+// makeParents creates the directories above a name, since an owner has no other way to do so.
+func makeParents(root *os.Root, name string) error {
+	parent := filepath.Dir(name)
+	if _, err := root.Stat(parent); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := makeParents(root, parent); err != nil {
+		return err
+	}
+	if err := root.MkdirAll(parent, 0o700); err != nil { // another task may have been first
+		return err
+	}
+	return posix.SyncDir(filepath.Join(root.Name(), filepath.Dir(parent)))
 }
 
 // Stat is os.Stat for an entry of a directory that has been opened. It fails for a link to a regular

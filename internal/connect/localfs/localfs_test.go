@@ -82,8 +82,8 @@ func TestHomeIsCreatedByTheFirstWrite(t *testing.T) {
 	if _, err := os.Stat(home); !errors.Is(err, fs.ErrNotExist) || !errors.Is(readErr, fs.ErrNotExist) || !errors.Is(outsideErr, ErrNotAllowed) {
 		t.Fatalf("before a write: %v, %v, %v", err, readErr, outsideErr)
 	}
-	for range 2 {
-		file, err := access.OpenFile("out.txt", os.O_WRONLY|os.O_CREATE, 0o600)
+	for _, name := range []string{"out.txt", "out.txt", "days/1/out.txt"} {
+		file, err := access.OpenFile(name, os.O_WRONLY|os.O_CREATE, 0o600)
 		must(t, err)
 		must(t, file.Close())
 	}
