@@ -3,7 +3,7 @@ package schemas
 import "barnabas/internal/formats/schemas/limits"
 
 // Removals names the fields, symbols, messages and properties of earlier that next lacks, at any depth.
-// A renamed one is lacking. Whether the two are compatible is a separate question.
+// One with another name, type or default is lacking. Whether the two are compatible is a separate question.
 func Removals(next, earlier Schema) (reasons []string) {
 	switch {
 	case next.Type() != earlier.Type():

@@ -31,10 +31,16 @@ func TestRemovalsOfAvro(t *testing.T) {
 	const total = `{"name":"total","type":"int"}`
 	testRemovals(t, schemas.Avro, `{"type":"record","name":"Sale","fields":[`+total+`,{"name":"next","type":["null","Sale"]},
 		{"name":"lines","type":{"type":"array","items":["null","Line"]}},{"name":"state","type":{"type":"enum","name":"State","symbols":["A","B"]}}]}`,
-		schemas.Source{Name: "Line", Text: `{"type":"record","name":"Line","fields":[{"name":"sku","type":"string"}]}`},
+		schemas.Source{Name: "Line", Text: `{"type":"record","name":"Line","fields":[{"name":"sku","type":"string","default":"EUR"}]}`},
 		[][3]string{
 			{total, total + `,{"name":"note","type":"int","default":0}`, ""},
-			{`"int"`, `["null","long"]`, ""},
+			{`"int"`, `["null","int"]`, ""},
+			{`"int"`, `"int","default":1`, ""},
+			{`"int"`, `["null","long"]`, `the type int in the place of long`},
+			{`"int"`, `"float"`, `the type int in the place of float`},
+			{`"int"`, `{"type":"int","logicalType":"date"}`, `the logical type of int`},
+			{`"EUR"`, `"USD"`, `the default of field "sku"`},
+			{`,"default":"EUR"`, "", `the default of field "sku"`},
 			{`"B"`, `"B","C"`, ""},
 			{total + ",", "", `field "total" of record "Sale"`},
 			{`"total"`, `"sum","aliases":["total"]`, `field "total"`},
@@ -52,7 +58,8 @@ func TestRemovalsOfProtobuf(t *testing.T) {
 		message Other {} enum State { A = 0; B = 1; }`,
 		schemas.Source{Name: "line.proto", Text: `syntax = "proto3"; package a; message Line { string sku = 1; Unit unit = 2; } enum Unit { KG = 0; LB = 1; }`},
 		[][3]string{
-			{"int32 total = 1;", "int64 total = 1; string note = 9;", ""},
+			{"int32 total = 1;", "int32 total = 1; string note = 9;", ""},
+			{"int32 total", "bool total", `field "a.Sale.total"`},
 			{"string sku = 1;", "string sku = 1; string note = 9;", ""},
 			{"message Other {}", "message New {} message Other {}", ""},
 			{" B = 1;", " B = 1; C = 2;", ""},
@@ -65,20 +72,24 @@ func TestRemovalsOfProtobuf(t *testing.T) {
 			{"message Other {}", "", `message "a.Other"`},
 			{" B = 1;", " B = 2;", `value "B"`},
 			{"LB = 1;", "", `value "LB"`},
-			{"Unit unit", "int32 unit", `enum "a.Unit"`},
+			{"Unit unit", "int32 unit", `field "a.Line.unit"`},
+			{"enum State { A = 0; B = 1; }", "", `enum "a.State"`},
 		})
+	testRemovals(t, schemas.Protobuf, `message Price { optional string currency = 1 [default = "EUR"]; }`,
+		schemas.Source{Name: "unused.proto", Text: `message Unused {}`}, [][3]string{{"EUR", "USD", `field "Price.currency"`}})
 }
 
 func TestRemovalsOfJSONSchema(t *testing.T) {
 	const total = `"total":{"type":"integer"},`
 	testRemovals(t, schemas.JSON, `{"type":"object","properties":{`+total+`"next":{"$ref":"#"},"state":{"enum":["A","B"]},
 		"lines":{"items":{"oneOf":[{"type":"null"},{"$ref":"line.json"}]}},"byName":{"additionalProperties":{"properties":{"x":true}}}}}`,
-		schemas.Source{Name: "line.json", Text: `{"type":"object","properties":{"sku":{"type":"string"}}}`},
+		schemas.Source{Name: "line.json", Text: `{"type":"object","properties":{"sku":{"type":"string","default":"EUR"}}}`},
 		[][3]string{
 			{total, total + `"note":{"type":"string"},`, ""},
 			{`"B"`, `"B","C"`, ""},
 			{`{"enum":["A","B"]}`, `{"type":"string"}`, ""},
 			{total, "", `property "$.total"`},
+			{`"EUR"`, `"USD"`, `the default at "$.lines[*].sku"`},
 			{`"sku"`, `"code"`, `property "$.lines[*].sku"`},
 			{`"oneOf"`, `"description":"","examples"`, `property "$.lines[*].sku"`},
 			{`"x":true`, "", `property "$.byName.*.x"`},

@@ -1,8 +1,10 @@
 package avro
 
 import (
+	"bytes"
 	"slices"
 
+	"barnabas/internal/formats/schemas/jsontree"
 	"barnabas/internal/formats/schemas/limits"
 )
 
@@ -14,7 +16,7 @@ type removalChecker struct {
 	reasons []string
 }
 
-// Removals names the fields, symbols and branches of earlier that s lacks.
+// Removals names the fields, types, defaults, symbols and branches of earlier that s lacks.
 func (s *Schema) Removals(earlier *Schema) []string {
 	c := removalChecker{queued: map[pair]bool{}}
 	c.enqueue(s.root, earlier.root)
@@ -48,9 +50,9 @@ func (c *removalChecker) compare(next, earlier *Node) {
 			c.reasons = append(c.reasons, "the type "+earlier.describe()+" in a union")
 		}
 	case next.Kind != earlier.Kind:
-		if !Promotes(next.Kind, earlier.Kind) {
-			c.reasons = append(c.reasons, "the type "+earlier.describe()+" in the place of "+next.describe())
-		}
+		c.reasons = append(c.reasons, "the type "+earlier.describe()+" in the place of "+next.describe())
+	case next.Property("logicalType") != earlier.Property("logicalType"):
+		c.reasons = append(c.reasons, "the logical type of "+earlier.describe())
 	case earlier.Element != nil:
 		c.enqueue(next.Element, earlier.Element)
 	case earlier.Kind == Record:
@@ -80,10 +82,21 @@ func (c *removalChecker) compareFields(next, earlier *Node) {
 		}
 	}
 	for _, f := range earlier.Fields {
-		if i, found := next.index[f.Name]; found && !taken[f.Name] {
-			c.enqueue(next.Fields[i].Type, f.Type)
-		} else {
+		i, found := next.index[f.Name]
+		switch {
+		case !found || taken[f.Name]:
 			c.reasons = append(c.reasons, "field "+limits.Quote(f.Name)+" of "+earlier.describe())
+		case !keepsDefault(next.Fields[i], f):
+			c.reasons = append(c.reasons, "the default of field "+limits.Quote(f.Name)+" of "+earlier.describe())
+		default:
+			c.enqueue(next.Fields[i].Type, f.Type)
 		}
 	}
+}
+
+func keepsDefault(next, earlier *Field) bool {
+	if earlier.Default == nil || next.Default == nil {
+		return earlier.Default == nil
+	}
+	return bytes.Equal(jsontree.Append(nil, next.Default, jsontree.Sorted), jsontree.Append(nil, earlier.Default, jsontree.Sorted))
 }

@@ -8,6 +8,7 @@ import (
 
 	"barnabas/internal/base/phrase"
 	"barnabas/internal/base/sorting"
+	"barnabas/internal/formats/schemas/jsontree"
 	"barnabas/internal/formats/schemas/limits"
 )
 
@@ -17,6 +18,8 @@ type declared struct {
 	properties, others map[string][]*node
 	// symbols are the keys of all enums.
 	symbols map[string]bool
+	// defaults are the JSON texts of the keyword default, which Java's serializer fills in.
+	defaults []string
 }
 
 // removalChecker compares each pair of lists of subschemas once. The readers are the new ones.
@@ -27,7 +30,7 @@ type removalChecker struct {
 	reasons []string
 }
 
-// Removals names the properties and the values of enums that earlier has and s lacks. Dropping a whole
+// Removals names the properties, the defaults and the values of enums that earlier has and s lacks. Dropping a whole
 // enum removes no value.
 func (s *Schema) Removals(earlier *Schema) []string {
 	c := removalChecker{queued: map[string]bool{}}
@@ -59,6 +62,9 @@ func (c *removalChecker) compare(p valuePair) {
 		if len(next.symbols) > 0 && !next.symbols[symbol] {
 			c.reasons = append(c.reasons, "value "+phrase.Shorten(symbol, 200)+" of the enum at "+limits.Quote("$"+p.path))
 		}
+	}
+	if len(earlier.defaults) > 0 && !slices.Equal(next.defaults, earlier.defaults) {
+		c.reasons = append(c.reasons, "the default at "+limits.Quote("$"+p.path))
 	}
 	for _, step := range sorting.Keys(earlier.properties) {
 		if kept := next.properties[step]; kept != nil {
@@ -92,8 +98,15 @@ func (c *removalChecker) collect(nodes []*node) declared {
 			c.steps += len(e.keys)
 			maps.Copy(d.symbols, e.keys)
 		}
+		if value := n.source.Get("default"); value != nil {
+			text := jsontree.Append(nil, value, jsontree.Sorted)
+			c.steps += len(text) / 64
+			d.defaults = append(d.defaults, string(text))
+		}
 		d.addParts(n)
 	}
+	slices.Sort(d.defaults)
+	d.defaults = slices.Compact(d.defaults)
 	return d
 }
 

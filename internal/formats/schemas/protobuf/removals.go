@@ -10,7 +10,7 @@ import (
 )
 
 // Removals names the messages, fields, enums and values that earlier declares or uses, and s lacks.
-// A field or a value must keep both its name and its number.
+// A field or a value must keep both its name and its number, and a field its type and default.
 func (s *Schema) Removals(earlier *Schema) []string {
 	c := &checker{queued: map[pair]bool{}}
 	enums := map[protoreflect.FullName]protoreflect.EnumDescriptor{}
@@ -53,7 +53,7 @@ func (s *Schema) Removals(earlier *Schema) []string {
 
 // keepsField reports the earlier field unless next, which may be nil, is the same. It queues their messages.
 func (c *checker) keepsField(next, earlier *field) bool {
-	if next == nil || next.name != earlier.name || (earlier.list && !next.list) || (earlier.message != nil && next.message == nil) {
+	if next == nil || next.name != earlier.name || (earlier.list && !next.list) || !sameValues(next.descriptor, earlier.descriptor) {
 		c.report("field %q (number %d)", earlier.descriptor.FullName(), earlier.number)
 		return false
 	}
@@ -61,6 +61,12 @@ func (c *checker) keepsField(next, earlier *field) bool {
 		c.enqueue(next.message, earlier.message)
 	}
 	return true
+}
+
+// sameValues reports whether two fields have the same type and default.
+func sameValues(a, b protoreflect.FieldDescriptor) bool {
+	hasDefault := a.HasDefault() || b.HasDefault()
+	return a.Kind() == b.Kind() && (!hasDefault || a.Default().Equal(b.Default()))
 }
 
 // findRemovedValues compares an enum with next, which may be nil.

@@ -33,7 +33,7 @@ const sharedAdvice = "other users share this subject, so it is checked at level 
 	"or gives it to a team (barnabas manual registry/rights#shared-subjects)"
 
 // removalAdvice follows the removals from a shared subject.
-const removalAdvice = "other users share this subject, so a new version may only add; to remove something you need an ACL that names the subject " +
+const removalAdvice = "other users share this subject, so a new version may only add; to remove or change something you need an ACL that names the subject " +
 	"as a topic and allows Write (barnabas manual registry/rights#shared-subjects)"
 
 // descriptorSubject is an import from which Protobuf's own releases remove options. Records do not hold them.
