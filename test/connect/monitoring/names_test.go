@@ -72,7 +72,7 @@ var (
 		`server_groupmetadatamanager_numoffsets`, `controller_kafkacontroller_timedoutbrokerheartbeatcount_total`,
 	}
 	ownOfWorker = []string{
-		`connect_http_\w+`, `connect_task_(status|stalled|dead_letters_total|records?_\w*total|retries_total|restarts_total|offset_commits_total)`,
+		`connect_http_\w+`, `connect_task_(status|stalled|dead_letters_total|gaps_total|records?_\w*total|retries_total|restarts_total|offset_commits_total)`,
 	}
 )
 
