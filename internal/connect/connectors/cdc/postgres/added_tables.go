@@ -100,7 +100,7 @@ func (s *source) followCatalog(ctx context.Context, conn *session) error {
 // followTables requests a snapshot of each published table that the offset does not account for (invariant 6).
 // At a gap that needs a decision, the task stops once its offset says that the table was not published.
 func (s *source) followTables(now *survey) error {
-	s.followHolders(now)
+	s.updateKnownTables(now)
 	var tables []cdc.CapturedTable
 	for _, t := range withoutOverlap(now.tables) {
 		tables = append(tables, s.capturedTable(now, t))

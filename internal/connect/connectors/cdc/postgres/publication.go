@@ -106,7 +106,7 @@ func (s *source) completePublication(ctx context.Context, resumed bool) error {
 	s.coverage.unpublishedAtOpen = len(now.unpublished())
 	if !resumed {
 		s.incremental.AdoptTables()
-		s.holders = holders{}
+		s.knownTables = knownTables{}
 	}
 	if err := s.followTables(now); err != nil {
 		return err

@@ -39,8 +39,8 @@ type snapshot struct {
 
 	relation *relation
 	cursor   *cursor
-	// holder is what the first row of the table makes of its name, and nil after that row.
-	holder *holder
+	// knownTable is what the first row of the table makes of its name, and nil after that row.
+	knownTable *knownTable
 	// place is the position of the current row; its file is zero if the table cannot be resumed.
 	place snapshotPosition
 	// overridden is set for a user's query, and order maps the columns to those of its result.
@@ -181,7 +181,7 @@ func (n *snapshot) openTable(ctx context.Context, t *table) error {
 	if err != nil {
 		return err
 	}
-	n.holder = &next.holder
+	n.knownTable = &next.knownTable
 	attributes, key, err := n.session.describe(ctx, t.oid)
 	if err != nil {
 		return err
@@ -309,9 +309,9 @@ func (n *snapshot) add(b connect.Batch, values [][]byte) error {
 	} else if err != nil {
 		return err
 	}
-	if n.holder != nil {
-		n.source.holders.set(n.relation.ID, *n.holder)
-		n.holder = nil
+	if n.knownTable != nil {
+		n.source.knownTables.set(n.relation.ID, *n.knownTable)
+		n.knownTable = nil
 	}
 	n.count++
 	n.emitted = n.held

@@ -43,7 +43,7 @@ type source struct {
 	catalog     *session
 	types       *types
 	coverage    coverage
-	holders     holders
+	knownTables knownTables
 
 	version int64
 	standby bool
@@ -123,7 +123,7 @@ func (s *source) open(ctx context.Context) (err error) {
 	committed := s.task.Committed(s.partition)
 	if committed != nil {
 		o, err := parseOffset(committed)
-		err = errors.Join(err, s.incremental.Load(committed), s.holders.load(committed))
+		err = errors.Join(err, s.incremental.Load(committed), s.knownTables.load(committed))
 		if err != nil {
 			return err
 		}
@@ -325,7 +325,7 @@ func (s *source) mark(b connect.Batch) error {
 		s.snapshot.emitted.store(o)
 	}
 	s.incremental.Store(o)
-	s.holders.store(o)
+	s.knownTables.store(o)
 	s.marked = s.position
 	s.markedRevision = s.incremental.Revision()
 	s.markedCommit.Store(uint64(s.position.commit))

@@ -21,12 +21,12 @@ import (
 // the successor began empty, they follow a truncation.
 
 const (
-	holdersKey     = "table_names"
-	holdersVersion = "1:"
+	tableNamesKey     = "table_names"
+	tableNamesVersion = "1:"
 	// An entry is a name's digest, the OID in hexadecimal, and a digit for the rest.
-	nameSize, holderSize = 8, 17
-	// maxHolders bounds the entries. Those of dropped tables stay until it is reached.
-	maxHolders = 10_000
+	nameSize, tableEntrySize = 8, 17
+	// maxKnownTables bounds the entries. Those of dropped tables stay until it is reached.
+	maxKnownTables = 10_000
 )
 
 // keyRank orders the kinds of keys. A restore may add a unique index before the primary key.
@@ -38,8 +38,8 @@ const (
 	primaryKey
 )
 
-// holder is the last table that is known to have had a name.
-type holder struct {
+// knownTable is the last table that is known to have had a name.
+type knownTable struct {
 	oid uint32
 	key keyRank
 	// filled is set if copies may have rows under the name.
@@ -47,36 +47,36 @@ type holder struct {
 }
 
 // precedes reports whether a table was created after h. OIDs wrap around.
-func (h holder) precedes(oid uint32) bool { return int32(oid-h.oid) > 0 }
+func (h knownTable) precedes(oid uint32) bool { return int32(oid-h.oid) > 0 }
 
-// holders has the holders by the digests of their names.
-type holders struct {
-	byName map[string]holder
+// knownTables has the known tables by the digests of their names.
+type knownTables struct {
+	byName map[string]knownTable
 	// encoded is empty if byName has changed since the last offset.
 	encoded string
 	// unknown is set if an offset lacks them, so that any table may have had events.
 	unknown bool
 }
 
-func (h *holders) load(offset connect.Position) error {
-	text, found := offset[holdersKey].(string)
-	*h = holders{unknown: !found, byName: map[string]holder{}}
-	entries, valid := strings.CutPrefix(text, holdersVersion)
-	for valid && len(entries) >= holderSize {
-		n, err := strconv.ParseUint(entries[nameSize:holderSize], 16, 64)
-		h.byName[entries[:nameSize]] = holder{oid: uint32(n >> 4), key: keyRank(n & 15 >> 1), filled: n&1 != 0}
+func (h *knownTables) load(offset connect.Position) error {
+	text, found := offset[tableNamesKey].(string)
+	*h = knownTables{unknown: !found, byName: map[string]knownTable{}}
+	entries, valid := strings.CutPrefix(text, tableNamesVersion)
+	for valid && len(entries) >= tableEntrySize {
+		n, err := strconv.ParseUint(entries[nameSize:tableEntrySize], 16, 64)
+		h.byName[entries[:nameSize]] = knownTable{oid: uint32(n >> 4), key: keyRank(n & 15 >> 1), filled: n&1 != 0}
 		valid = err == nil && keyRank(n&15>>1) <= primaryKey
-		entries = entries[holderSize:]
+		entries = entries[tableEntrySize:]
 	}
 	if found && (!valid || entries != "") {
-		return connect.Fatal(errors.New(holdersKey + " in the connector's offset is damaged or from a later release; remove it"))
+		return connect.Fatal(errors.New(tableNamesKey + " in the connector's offset is damaged or from a later release; remove it"))
 	}
 	return nil
 }
 
-func (h *holders) store(offset connect.Position) {
+func (h *knownTables) store(offset connect.Position) {
 	if h.encoded == "" {
-		text := []byte(holdersVersion)
+		text := []byte(tableNamesVersion)
 		for _, name := range sorting.Keys(h.byName) {
 			t := h.byName[name]
 			rest := 2 * int(t.key)
@@ -87,38 +87,38 @@ func (h *holders) store(offset connect.Position) {
 		}
 		h.encoded = string(text)
 	}
-	offset[holdersKey] = h.encoded
+	offset[tableNamesKey] = h.encoded
 }
 
-func (h *holders) set(id cdc.TableID, t holder) {
+func (h *knownTables) set(id cdc.TableID, t knownTable) {
 	name := id.Digest()
 	former, found := h.byName[name]
-	if former == t || (!found && len(h.byName) >= maxHolders) {
+	if former == t || (!found && len(h.byName) >= maxKnownTables) {
 		return
 	}
 	if h.byName == nil {
-		h.byName = map[string]holder{}
+		h.byName = map[string]knownTable{}
 	}
 	h.byName[name] = t
 	h.encoded = ""
 }
 
-// followHolders notes new names and changed keys. A successor takes over only with its first row, unless the lists
+// updateKnownTables notes new names and changed keys. A successor takes over only with its first row, unless the lists
 // have changed: the task may then have skipped its first rows.
-func (s *source) followHolders(now *survey) {
-	h := &s.holders
-	if len(h.byName) >= maxHolders {
+func (s *source) updateKnownTables(now *survey) {
+	h := &s.knownTables
+	if len(h.byName) >= maxKnownTables {
 		present := map[string]bool{}
 		for _, t := range now.tables {
 			present[t.id.Digest()] = true
 		}
-		maps.DeleteFunc(h.byName, func(name string, _ holder) bool { return !present[name] })
+		maps.DeleteFunc(h.byName, func(name string, _ knownTable) bool { return !present[name] })
 	}
 	otherLists := s.incremental.ListsChanged()
 	for _, t := range now.tables {
 		former, found := h.byName[t.id.Digest()]
 		if own := now.members[t.oid]; len(own) > 0 && (!found || former.oid == uint32(t.oid) || otherLists) {
-			h.set(t.id, holder{oid: uint32(t.oid), key: own[0].KeyRank, filled: former.filled || h.unknown})
+			h.set(t.id, knownTable{oid: uint32(t.oid), key: own[0].KeyRank, filled: former.filled || h.unknown})
 		}
 	}
 	h.unknown = false
@@ -129,7 +129,7 @@ func (s *source) followHolders(now *survey) {
 
 // succession is the state of a name after the first row of a table.
 type succession struct {
-	holder
+	knownTable
 	// empties is set if the table has begun empty under the name, and copies have rows of its predecessor.
 	empties bool
 }
@@ -137,8 +137,8 @@ type succession struct {
 // checkSuccession is called before the rows of a table are converted. Its error is a restartError
 // while the table lacks the key that its predecessor had.
 func (s *source) checkSuccession(ctx context.Context, conn *session, id cdc.TableID, oid uint32) (succession, error) {
-	former, found := s.holders.byName[id.Digest()]
-	next := succession{holder: former}
+	former, found := s.knownTables.byName[id.Digest()]
+	next := succession{knownTable: former}
 	next.filled = true
 	if found && !former.precedes(oid) {
 		return next, nil
@@ -169,7 +169,7 @@ func (s *stream) enterTable(ctx context.Context, b connect.Batch, t *loggedTable
 		// Each attempt would otherwise repeat the events since the last mark.
 		return cmp.Or(s.MarkBeforeChange(b), b.Commit(), err)
 	}
-	if next.oid != s.holders.byName[t.id.Digest()].oid {
+	if next.oid != s.knownTables.byName[t.id.Digest()].oid {
 		t.relation = nil // it may be from before the key
 	}
 	if next.empties {
@@ -177,7 +177,7 @@ func (s *stream) enterTable(ctx context.Context, b connect.Batch, t *loggedTable
 			return err
 		}
 	}
-	s.holders.set(t.id, next.holder)
+	s.knownTables.set(t.id, next.knownTable)
 	t.entered = true
 	return nil
 }
