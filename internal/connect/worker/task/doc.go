@@ -62,6 +62,7 @@
 //	source_offsets.go  where a source's offsets are stored
 //	transaction_timeout.go  transactions that outlast their timeout
 //	sink.go            a sink attempt: assignments, puts and commits
+//	sink_open.go       opening and closing the sink for an assignment
 //	sink_delivery.go   the sink's side of package delivery; confirming ownership
 //	sink_merge.go      the sink's side of package foreignkey
 //	sink_altered.go    rounding, and counting each altered record once
