@@ -18,9 +18,6 @@ import (
 // TestSerializersNeedOnlyTheRightsOfTheirTopics uses each naming strategy with a producer that has only
 // Write on its topic, and a consumer that has only Read.
 func TestSerializersNeedOnlyTheRightsOfTheirTopics(t *testing.T) {
-	if testing.Short() {
-		t.Skip("the long form runs it")
-	}
 	barnabas, err := kit.BuildBarnabas(t.TempDir())
 	must(t, err)
 	var brokers kit.Server = barnabas
