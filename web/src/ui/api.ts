@@ -22,6 +22,8 @@ export interface RequestOptions {
   params?: QueryParams;
   body?: unknown;
   signal?: AbortSignal;
+  /** The basis of the state that the user saw. The server refuses the change with 412 if that state has changed. */
+  basis?: string;
 }
 
 export const SESSION_PATH = '/api/session';
@@ -41,7 +43,7 @@ for (const type of ['pointerdown', 'keydown', 'wheel', 'click', 'popstate']) {
 }
 
 /** Sends a request and returns its successful response. */
-export async function request(method: string, path: string, { params = {}, body, signal }: RequestOptions = {}): Promise<Response> {
+export async function request(method: string, path: string, { params = {}, body, signal, basis }: RequestOptions = {}): Promise<Response> {
   const search = new URLSearchParams();
   for (const [name, value] of Object.entries(params)) {
     for (const item of value === undefined ? [] : [value].flat()) search.append(name, String(item));
@@ -51,6 +53,7 @@ export async function request(method: string, path: string, { params = {}, body,
     signal,
     headers: {
       'Barnabas-Idle-Ms': String(Math.max(0, Date.now() - lastAction)),
+      ...(basis !== undefined && { 'If-Match': `"${basis}"` }),
       ...(body !== undefined && { 'Content-Type': 'application/json' }),
     },
     body: body === undefined ? undefined : JSON.stringify(body),
@@ -147,7 +150,12 @@ export const SessionContext = createContext<Session>({
 });
 export const useSession = () => useContext(SessionContext);
 
-export interface Paged<T> {
+/** A response that lists the parts that the server could not read. */
+export interface Incomplete {
+  unknown?: { what: string; reason: string }[];
+}
+
+export interface Paged<T> extends Incomplete {
   rows: T[];
   total: number;
 }

@@ -12,6 +12,7 @@ export * from './download';
 export * from './fields';
 export * from './format';
 export * from './layout';
+export * from './reading';
 export * from './router';
 export * from './settings';
 export * from './status';

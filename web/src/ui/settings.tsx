@@ -4,7 +4,8 @@ import { Checkbox, SearchBox } from './fields';
 import { formatBytes, formatDuration } from './format';
 import { Card, Toolbar } from './layout';
 import { useSearch } from './router';
-import { Badge, Empty, Loaded } from './status';
+import { Badge, Empty } from './status';
+import { Loaded } from './reading';
 import { type Column, Table } from './table';
 
 export interface Setting {

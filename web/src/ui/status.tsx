@@ -1,4 +1,3 @@
-import type { UseQueryResult } from '@tanstack/react-query';
 import { CircleAlert, CircleCheck, Inbox, Info, TriangleAlert } from 'lucide-react';
 import type { ReactNode } from 'react';
 import { ApiError } from './api';
@@ -65,17 +64,6 @@ export function Spinner() {
     <div className="loading" role="status" aria-label="Loading">
       <span className="spinner" />
     </div>
-  );
-}
-
-/** Renders a query's result. If a refresh fails for a reason that may pass, the last result stays below the error. */
-export function Loaded<T>({ query, children }: { query: UseQueryResult<T>; children: (data: T) => ReactNode }) {
-  const gone = query.error instanceof ApiError && [403, 404].includes(query.error.status);
-  return (
-    <>
-      <ErrorNotice error={query.error} retry={() => void query.refetch()} />
-      {query.data !== undefined && !gone ? children(query.data) : !query.error && <Spinner />}
-    </>
   );
 }
 

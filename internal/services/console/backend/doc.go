@@ -9,6 +9,8 @@
 // Files:
 //
 //	route.go     Route, Request and paging
+//	partial.go   what a response could not read
+//	basis.go     the state that a change was based on
 //	session.go   the clients of one user
 //	cache.go     Cached and State
 //	metadata.go  brokers and topics, from a broker that responds

@@ -41,6 +41,7 @@ const defaultPageRows, maxPageRows = 50, 500
 
 // Paged is a part of a list.
 type Paged[T any] struct {
+	Partial
 	Rows  []T `json:"rows"`
 	Total int `json:"total"`
 }
