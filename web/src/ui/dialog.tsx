@@ -2,7 +2,7 @@ import { X } from 'lucide-react';
 import { type ReactNode, useId, useLayoutEffect, useRef, useState } from 'react';
 import { createPortal } from 'react-dom';
 import { CLUSTER } from './address';
-import { useAction } from './api';
+import { ApiError, useAction } from './api';
 import { Button } from './button';
 import { TextField } from './fields';
 import { Badge, ErrorNotice } from './status';
@@ -62,10 +62,12 @@ interface FormDialogProps extends DialogProps {
   done?: string;
   danger?: boolean;
   disabled?: boolean;
+  /** Loads the current state and its basis into the form. The dialog offers that after a conflict. */
+  onConflict?: () => unknown;
 }
 
 /** A form that makes a change. It shows a failure, and closes after a success. */
-export function FormDialog({ submit, onSubmit, done, danger, disabled, children, ...modal }: FormDialogProps) {
+export function FormDialog({ submit, onSubmit, done, danger, disabled, onConflict, children, ...modal }: FormDialogProps) {
   const action = useAction(onSubmit, { done, onSuccess: modal.onClose });
   return (
     <Modal {...modal}>
@@ -78,6 +80,9 @@ export function FormDialog({ submit, onSubmit, done, danger, disabled, children,
       >
         <div className="dialog-body">{children}</div>
         <ErrorNotice error={action.error} />
+        {onConflict && action.error instanceof ApiError && action.error.status === 412 && (
+          <Button onClick={() => void Promise.resolve(onConflict()).then(action.reset)}>Load the current state</Button>
+        )}
         <footer>
           <Button onClick={modal.onClose}>Cancel</Button>
           <Button type="submit" kind={danger ? 'danger' : 'primary'} writes disabled={disabled || action.isPending}>
@@ -96,6 +101,7 @@ interface ConfirmProps extends DialogProps {
   typed?: string;
   disabled?: boolean;
   done?: string;
+  onConflict?: () => unknown;
 }
 
 export function Confirm({ confirm, onConfirm, typed, disabled, children, ...dialog }: ConfirmProps) {
