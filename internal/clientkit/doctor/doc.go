@@ -16,6 +16,7 @@
 //	split_quorum.go  separate quorums with one cluster id
 //	voter_addresses.go  the voters' advertised and stored addresses
 //	partitions.go    brokers, partitions, log directories and balance
+//	condition.go     the condition of one partition
 //	recovering.go    leaders that wait for a comparison of logs
 //	cut_off.go       brokers that are cut off from the other brokers
 //	cut_off_suspects.go  which brokers the ISRs point to

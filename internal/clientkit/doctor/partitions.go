@@ -108,8 +108,8 @@ func (e *exam) judgePartitions() {
 	for _, p := range e.state.Partitions {
 		minISR, _ := strconv.Atoi(e.topics[p.Topic][minISRKey].Value) // 0 if unknown
 		factor := len(p.Replicas) - len(p.Adding)
-		minISR = min(minISR, factor) // as brokers apply it
-		missing := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return slices.Contains(p.ISR, id) || slices.Contains(p.Adding, id) })
+		condition := ConditionOf(&p, minISR)
+		missing := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return !isMissing(&p, id) })
 		lacks := func() string { return e.describeMissing(&p, missing) }
 		if e.hasUnexplained(&p, missing) {
 			unexplained = true
@@ -126,11 +126,11 @@ func (e *exam) judgePartitions() {
 			unconfirmed = append(unconfirmed, fmt.Sprintf("%s (replicas: %s)", p.TopicPartition, e.describeReplicas(&p, p.Replicas)))
 		case p.Leader < 0:
 			offline = append(offline, fmt.Sprintf("%s (replicas: %s)", p.TopicPartition, e.describeReplicas(&p, p.Replicas)))
-		case len(p.ISR) < minISR:
+		case condition == RefusesWrites:
 			underMin = append(underMin, lacks())
-		case len(missing) > 0 && len(p.ISR) == minISR:
+		case condition == AtMinimum:
 			atMin = append(atMin, lacks())
-		case len(missing) > 0:
+		case condition == UnderReplicated:
 			under = append(under, lacks())
 		}
 		if p.Partition == 0 && factor == 1 && len(e.state.Brokers) > 1 {
