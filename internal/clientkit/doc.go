@@ -9,5 +9,6 @@
 //	groupmember  a member of a classic group of any protocol type
 //	recordtext   keys and values as text, and back
 //	schemacopy   copies schemas with their ids from one registry to another
+//	topicfit     whether a record suits a topic's partitioner, encoding and retention
 //	topictable   follows a compacted topic
 package clientkit
