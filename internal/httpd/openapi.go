@@ -86,6 +86,9 @@ func parameters(route *Route) []object {
 			parameter["in"] = "path"
 			parameter["required"] = true
 		}
+		if p.Header {
+			parameter["in"] = "header"
+		}
 		if p.Required {
 			parameter["required"] = true
 		}

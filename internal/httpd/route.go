@@ -78,6 +78,8 @@ type Param struct {
 	Description string
 	// Required marks a query parameter that must be present. A path parameter always is.
 	Required bool
+	// Header marks a header of the request.
+	Header bool
 }
 
 func (r *Route) successStatus() int {

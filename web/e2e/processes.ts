@@ -77,8 +77,8 @@ export async function startDev(dir: string, args: string[]): Promise<{ child: Ch
 }
 
 /** Starts barnabas console on a free port. */
-export async function startConsole(args: string[]): Promise<{ child: Child; url: string }> {
+export async function startConsole(args: string[], address = '127.0.0.1:0'): Promise<{ child: Child; url: string }> {
   const ready = /is ready at (\S+) /;
-  const { child, output } = await serve(['console', '--listen', '127.0.0.1:0', ...args], ready);
+  const { child, output } = await serve(['console', '--listen', address, ...args], ready);
   return { child, url: ready.exec(output)![1]! };
 }

@@ -19,6 +19,7 @@ import (
 // areaRoutes returns the routes that act as a Kafka user.
 func areaRoutes() []backend.Route {
 	return slices.Concat(
+		[]backend.Route{outcomeRoute()},
 		overview.Routes(),
 		topics.Routes(),
 		messages.Routes(),

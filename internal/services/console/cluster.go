@@ -25,6 +25,7 @@ type cluster struct {
 	provider *openid.Provider // nil without OpenID Connect
 	// basic is the zero value, to which all paths are open, unless the method is BASIC.
 	basic httpd.Authentication
+	turns turns
 }
 
 // openCluster does not wait for the cluster.
@@ -114,7 +115,7 @@ func cookieValue(r *httpd.Request, name string) string {
 }
 
 // serve runs a handler in the session of its user.
-func (c *cluster) serve(route backend.Route, r *httpd.Request) (result any, err error) {
+func (c *cluster) serve(route backend.Route, r *httpd.Request) (any, error) {
 	if route.Changes() {
 		c.describeChange(r)
 	}
@@ -126,15 +127,26 @@ func (c *cluster) serve(route backend.Route, r *httpd.Request) (result any, err 
 		}
 		session = found.session
 	}
-	if route.Changes() && session.ReadOnly {
+	r.SetHeader(markHeader, backend.State[outcomes](session).mark())
+	request := &backend.Request{Request: r, Session: session}
+	switch {
+	case !route.Changes():
+		return c.handle(r.Context(), route, request)
+	case session.ReadOnly:
 		return nil, httpd.Errorf(403, "The console is in read-only mode.")
 	}
+	return c.change(route, request)
+}
+
+// handle calls a handler with a context that ends with parent, the session or the route's limit.
+func (c *cluster) handle(parent context.Context, route backend.Route, request *backend.Request) (any, error) {
+	r := request.Request
 	if route.Streams {
 		r.SetHeader("X-Accel-Buffering", "no") // nginx would hold records back
 	}
-	ctx, cancel := context.WithCancel(r.Context())
+	ctx, cancel := context.WithCancel(parent)
 	defer cancel()
-	defer context.AfterFunc(session.Ended(), cancel)()
+	defer context.AfterFunc(request.Ended(), cancel)()
 	if !route.Changes() {
 		defer context.AfterFunc(r.Stopping(), cancel)()
 	}
@@ -142,13 +154,10 @@ func (c *cluster) serve(route backend.Route, r *httpd.Request) (result any, err 
 	defer stop()
 	original := r.Request
 	r.Request = original.WithContext(ctx)
-	result, err = route.Handle(&backend.Request{Request: r, Session: session})
+	result, err := route.Handle(request)
 	r.Request = original
-	if errors.Is(err, context.Canceled) && original.Context().Err() == nil {
+	if errors.Is(err, context.Canceled) && parent.Err() == nil {
 		err = httpd.Errorf(503, "The session has ended, or the console is stopping.")
-	}
-	if route.Changes() {
-		session.DropCache()
 	}
 	return result, backend.HTTPError(err)
 }

@@ -66,7 +66,7 @@ func (c *console) service() httpd.Service {
 		Challenge: "Cookie", // a Basic challenge would open the browser's own dialog
 		Routes:    append(assets.Routes(c.config.public.prefix), c.sessionRoutes()...)}
 	for _, route := range areaRoutes() {
-		service.Routes = append(service.Routes, httpd.Route{Method: route.Method, Path: route.Path, Summary: route.Summary, Params: route.Params,
+		service.Routes = append(service.Routes, httpd.Route{Method: route.Method, Path: route.Path, Summary: route.Summary, Params: paramsOf(route),
 			Body: route.Body, Response: route.Response, Change: route.Change, Status: http.StatusOK,
 			Handle: c.inCluster(func(cl *cluster, r *httpd.Request) (any, error) { return cl.serve(route, r) })})
 	}

@@ -10,11 +10,14 @@
 //  2. With sign-in, every request to Kafka carries the credentials of the user who caused it.
 //  3. Only the console's own pages can use the API from a browser.
 //  4. A request acts on the cluster in its path. Clusters share no sessions, clients or limits.
+//  5. A change with an Idempotency-Key runs at most once in its session, and to its end.
 //
 // Files:
 //
 //	console.go   Run, the routes and authentication
 //	cluster.go   one cluster, and what surrounds every handler
+//	changes.go   the key and the turn of a change
+//	outcomes.go  the bounded record of a session's changes
 //	paths.go     the path prefix and the cluster in a URL
 //	areas.go     the routes of all areas
 //	config.go    the properties

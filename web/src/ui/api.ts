@@ -1,20 +1,9 @@
-import { keepPreviousData, QueryClient, useMutation, useQuery } from '@tanstack/react-query';
+import { keepPreviousData, QueryClient, useMutation, type UseMutationResult, useQuery } from '@tanstack/react-query';
 import { createContext, useContext, useEffect, useRef } from 'react';
-import { BASE } from './address';
-import { toast } from './toast';
-
-/** A refusal by the console's server. The status is 0 if there was no response. */
-export class ApiError extends Error {
-  readonly status: number;
-  /** The status, or the more specific code of the registry. */
-  readonly code: number;
-
-  constructor(status: number, message: string, code = status) {
-    super(message);
-    this.status = status;
-    this.code = code;
-  }
-}
+import { sendChange } from './changes';
+import { ApiError, refusalOf, UnknownOutcome } from './errors';
+import { toast, toastFailure } from './toast';
+import { lastActionAt, send } from './transport';
 
 export type QueryParams = Record<string, string | number | boolean | string[] | undefined>;
 
@@ -36,34 +25,31 @@ export const queryClient = new QueryClient({
   },
 });
 
-// Pages poll, so each request says when the user last did something. The server ends an idle session by that.
-let lastAction = Date.now();
-for (const type of ['pointerdown', 'keydown', 'wheel', 'click', 'popstate']) {
-  addEventListener(type, () => (lastAction = Date.now()), { capture: true, passive: true });
-}
+let runningActions = 0;
 
-/** Sends a request and returns its successful response. */
+/** Sends a request and returns its successful response. A change is a request of an action that cannot be aborted. */
 export async function request(method: string, path: string, { params = {}, body, signal, basis }: RequestOptions = {}): Promise<Response> {
   const search = new URLSearchParams();
   for (const [name, value] of Object.entries(params)) {
     for (const item of value === undefined ? [] : [value].flat()) search.append(name, String(item));
   }
-  const response = await fetch(BASE + (search.size > 0 ? `${path}?${search}` : path), {
+  const url = search.size > 0 ? `${path}?${search}` : path;
+  const init = {
     method,
     signal,
     headers: {
-      'Barnabas-Idle-Ms': String(Math.max(0, Date.now() - lastAction)),
       ...(basis !== undefined && { 'If-Match': `"${basis}"` }),
       ...(body !== undefined && { 'Content-Type': 'application/json' }),
     },
     body: body === undefined ? undefined : JSON.stringify(body),
-  }).catch((error: unknown) => {
-    throw signal?.aborted ? error : new ApiError(0, 'The console’s server does not respond.');
-  });
+  };
+  const changes = runningActions > 0 && method !== 'GET' && !signal && path !== SESSION_PATH;
+  const response = await (changes ? sendChange(url, init) : send(url, init));
   if (response.ok) return response;
   if (response.status === 401 && path !== SESSION_PATH) void queryClient.invalidateQueries({ queryKey: [SESSION_PATH] });
-  const refusal = (await response.json().catch(() => ({}))) as { message?: string; error_code?: number };
-  throw new ApiError(response.status, refusal.message ?? `HTTP status ${response.status}`, refusal.error_code);
+  const refusal = await refusalOf(response);
+  // Kafka or a service may have acted on a request that it did not acknowledge.
+  throw changes && refusal.status >= 500 ? new UnknownOutcome(refusal.status, refusal.message) : refusal;
 }
 
 export async function api<T = unknown>(method: string, path: string, options?: RequestOptions): Promise<T> {
@@ -89,32 +75,61 @@ export function useGet<T>(path: string, params?: QueryParams, { every, enabled, 
   });
 }
 
-/** A change. Afterwards everything on the page is fetched again. The caller shows its error. A repeated click does nothing. */
+/**
+ * A change. Afterwards everything on the page is fetched again. The caller shows its error with ErrorNotice.
+ * A repeated click does nothing, nor does one after an unknown outcome until the user has dismissed that.
+ */
 export function useAction<Input = void, Output = unknown>(
   run: (input: Input) => Promise<Output>,
   { done, onSuccess }: { done?: string; onSuccess?: (output: Output) => void } = {},
 ) {
-  const mutation = useMutation({
-    mutationFn: run,
+  const mounted = useRef(false);
+  const failure = useRef<{ error: Error; at: number }>(undefined);
+  useEffect(() => {
+    mounted.current = true;
+    return () => {
+      mounted.current = false;
+      const unseen = failure.current;
+      if (unseen && lastActionAt() < unseen.at) toastFailure(unseen.error);
+    };
+  }, []);
+  const mutation: UseMutationResult<Output, Error, Input> = useMutation({
+    async mutationFn(input: Input) {
+      failure.current = undefined;
+      runningActions++;
+      try {
+        return await run(input);
+      } finally {
+        runningActions--;
+      }
+    },
     onSuccess(output) {
       if (done) toast(done);
       onSuccess?.(output);
+    },
+    onError(error) {
+      if (error instanceof UnknownOutcome) error.dismiss = () => mutation.reset();
+      // The user has left the page, or the refresh that follows may remove the dialog with its subject.
+      if (!(error instanceof ApiError)) return;
+      if (!mounted.current) toastFailure(error);
+      else failure.current = { error, at: Date.now() };
     },
     onSettled: () => void queryClient.invalidateQueries(),
   });
   // isPending disables a button only with a later render, and a second click can come before that.
   const started = useRef(new Set<string>());
   const { isPending, submittedAt } = mutation;
+  const inDoubt = mutation.error instanceof UnknownOutcome;
   useEffect(() => {
-    if (!isPending) started.current.clear();
-  }, [isPending, submittedAt]);
+    if (!isPending && !inDoubt) started.current.clear();
+  }, [isPending, inDoubt, submittedAt]);
   const mutate: typeof mutation.mutate = (...args) => {
     const input = JSON.stringify([args[0]]);
     if (started.current.has(input)) return;
     started.current.add(input);
     mutation.mutate(...args);
   };
-  return { ...mutation, mutate };
+  return { ...mutation, mutate, inDoubt };
 }
 
 export interface Session {

@@ -9,6 +9,7 @@ export * from './chart';
 export * from './code';
 export * from './dialog';
 export * from './download';
+export * from './errors';
 export * from './fields';
 export * from './format';
 export * from './layout';

@@ -1,7 +1,8 @@
 // What could not be read is shown as unknown, never as good.
 import type { UseQueryResult } from '@tanstack/react-query';
 import { type ReactNode, useEffect, useState } from 'react';
-import { ApiError, type Incomplete } from './api';
+import type { Incomplete } from './api';
+import { ApiError } from './errors';
 import { ErrorNotice, Notice, Spinner } from './status';
 
 /** The result of a query, unless its last attempt has failed. Use it instead of data outside Loaded. */

@@ -1,7 +1,7 @@
 import { CircleAlert, CircleCheck, Inbox, Info, TriangleAlert } from 'lucide-react';
 import type { ReactNode } from 'react';
-import { ApiError } from './api';
 import { Button } from './button';
+import { ApiError, UnknownOutcome } from './errors';
 
 export type Tone = 'ok' | 'warn' | 'bad' | 'info' | 'neutral';
 
@@ -52,6 +52,13 @@ function advice(error: Error) {
 /** Shows an error, if there is one, with what to do about it. */
 export function ErrorNotice({ error, retry }: { error: Error | null | undefined; retry?: () => void }) {
   if (!error) return null;
+  if (error instanceof UnknownOutcome) {
+    return (
+      <Notice tone="bad" title="The change may have been made" action={<Button onClick={error.dismiss}>Allow sending again</Button>}>
+        {error.message.replace(/\.?$/, '.')} Check its effect before you send it again.
+      </Notice>
+    );
+  }
   return (
     <Notice tone="bad" title={error.message} action={retry && <Button onClick={retry}>Try again</Button>}>
       {advice(error)}
