@@ -8,7 +8,8 @@
 //     would give other bytes, it has the stored ones too.
 //  3. A line's stored bytes are written only if it still shows them, so that an edit is never dropped.
 //  4. A line's schema id is used only if it has the line's schema in this registry too.
-//  5. A JSON tool's spelling changes no key, and jq's changes no value. No number is rounded, also beside an edit.
+//  5. A JSON tool's spelling changes no key, and jq's changes no value. No number is rounded, also beside an edit:
+//     it gets its digits back, or its line fails.
 //
 // Files:
 //
@@ -18,7 +19,8 @@
 //	read.go         a JSON line, or a line of text, as a record
 //	spelling.go     the JSON that tools pass on unchanged
 //	stored.go       the stored bytes in a line
-//	edits.go        telling an edit from a tool's spelling
+//	edits.go        the rule for an edited line
+//	numbers.go      the exact value of a number, and its double
 //	foreign.go      the lines of other tools
 //	other_registry.go  finding a schema that has another id here
 //	register.go     copying a schema from another registry

@@ -2,10 +2,13 @@ package recordline
 
 import (
 	"bytes"
-	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"math/rand/v2"
 	"reflect"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -35,46 +38,107 @@ func TestALineHasNoLoneSurrogate(t *testing.T) {
 
 func TestAnEditWinsAndAToolsSpellingDoesNot(t *testing.T) {
 	const big, next, rounded = "12345678901234567891", "12345678901234567892", "12345678901234567000"
+	const odd, even, undone = "9007199254740993", "9007199254740992", "as jq changes"
 	for _, c := range []struct{ stored, shown, want, warning string }{
+		// Equal as JSON.
 		{stored: `{"id": 1, "a": "\u00fc"}`, shown: `{"a":"ü","id":1}`, want: `{"id": 1, "a": "\u00fc"}`},
+		{stored: `{"a":1,"a":{"b":2.0}}`, shown: `{"a":{"b":2}}`, want: `{"a":1,"a":{"b":2.0}}`, warning: "2.0 to 2"},
+		{stored: `{"p":10,"q":1.50}`, shown: `{"p":10.0,"q":1.50}`, want: `{"p":10,"q":1.50}`, warning: "10 to 10.0"},
+		{stored: `[1.2345678901234567891e19]`, shown: `[` + big + `]`, want: `[1.2345678901234567891e19]`, warning: undone},
+		{stored: `[-0,1.00,1e2,0.00001]`, shown: `[0,1.0,1E+2,1e-05]`, want: `[-0,1.00,1e2,0.00001]`},
+		{stored: `[` + odd + `, ` + even + `]`, shown: `[` + odd + `,` + even + `]`, want: `[` + odd + `, ` + even + `]`},
+		// Rounded from one stored number, as by jq 1.6 and JavaScript, by arithmetic in jq 1.7, and by printf.
+		{stored: `[1e999,-0.0]`, shown: `[1.7976931348623157e+308,-0]`, want: `[1e999,-0.0]`, warning: "1e999 to"},
+		{stored: `[` + big + `]`, shown: `[` + rounded + `]`, want: `[` + big + `]`, warning: undone},
+		{stored: `[` + big + `]`, shown: `[1.2345678901234567e19]`, want: `[` + big + `]`, warning: undone},
+		{stored: `[` + big + `]`, shown: `[12345678901234567168]`, want: `[` + big + `]`, warning: undone},
+		{stored: `[0.100000000000000005]`, shown: `[0.10000000000000001]`, want: `[0.100000000000000005]`, warning: undone},
+		{stored: `{"n":` + odd + `}`, shown: `{"n":` + even + `}`, want: `{"n":` + odd + `}`, warning: undone},
+		{stored: `{"id":` + big + `,"p":1.50,"s":"a"}`, shown: `{"id":` + rounded + `,"p":1.5,"s":"b"}`, want: `{"id":` + big + `,"p":1.5,"s":"b"}`, warning: undone},
+		{stored: `{"a":` + big + `,"b":` + big + `}`, shown: `{"moved":[` + rounded + `]}`, want: `{"moved":[` + big + `]}`, warning: undone},
+		{stored: `[1000000000000000000,1]`, shown: `[1e+18,2]`, want: `[1000000000000000000,2]`},
+		// Rounded from one of several.
+		{stored: `{"ids":[` + odd + `,` + even + `]}`, shown: `{"ids":[` + even + `,` + even + `]}`, want: "error"},
+		{stored: `[` + odd + `,` + even + `]`, shown: `[` + even + `]`, want: "error"},
+		{stored: `[` + big + `,` + next + `]`, shown: `[` + rounded + `,` + rounded + `]`, want: "error"},
+		{stored: `[` + big + `,` + next + `]`, shown: `[` + big + `,` + rounded + `]`, want: "error"},
+		// Edited.
 		{stored: `{"id": 1}`, shown: `{"id":2}`, want: `{"id":2}`},
 		{stored: `{"id": 1}`, shown: `null`},
-		{stored: `{"a":1,"a":{"b":2.0}}`, shown: `{"a":{"b":2}}`, want: `{"a":1,"a":{"b":2.0}}`, warning: "2.0 to 2"},
-		{stored: `[1e999,-0.0]`, shown: `[1.7976931348623157e+308,-0]`, want: `[1e999,-0.0]`, warning: "as jq changes"},
-		{stored: `[` + big + `]`, shown: `[` + rounded + `]`, want: `[` + big + `]`, warning: "as jq changes"},
-		{stored: `[` + big + `]`, shown: `[1.2345678901234567e19]`, want: `[` + big + `]`, warning: "as jq changes"},
-		{stored: `[` + big + `]`, shown: `[12345678901234567892]`, want: `[12345678901234567892]`},
-		{stored: `{"id":` + big + `,"p":1.50,"s":"a"}`, shown: `{"id":` + rounded + `,"p":1.5,"s":"b"}`, want: `{"id":` + big + `,"p":1.50,"s":"b"}`, warning: "as jq changes"},
-		{stored: `{"id":` + big + `}`, shown: `{"moved":[` + rounded + `]}`, want: `{"moved":[` + big + `]}`, warning: "as jq changes"},
-		{stored: `{"a":[` + big + `,12345678901234567892],"s":1}`, shown: `{"a":[` + rounded + `,` + rounded + `],"s":2}`, want: `{"a":[` + big + `,12345678901234567892],"s":2}`, warning: "as jq changes"},
-		{stored: `[[` + big + `,"b"],[12345678901234567892,"a"]]`, shown: `[[` + rounded + `,"a"],[` + rounded + `,"b"]]`, want: "error"},
-		{stored: `{"id":` + big + `,"child":{"id":12345678901234567892}}`, shown: `{"id":` + rounded + `}`, want: "error"},
-		{stored: `{"p":10,"q":1.50}`, shown: `{"p":10.0,"q":1.50}`, want: `{"p":10.0,"q":1.50}`},
-		{stored: `{"p":10.0,"q":1.50}`, shown: `{"p": 10, "q": 1.5}`, want: `{"p": 10, "q": 1.50}`},
-		{stored: `{"n":9007199254740993}`, shown: `{"n": 9007199254740992}`, want: `{"n": 9007199254740992}`},
-		{stored: `[` + big + `,12345678901234567892]`, shown: `[` + rounded + `]`, want: "error"},
-		{stored: `[` + big + `,12345678901234567892]`, shown: `[` + big + `]`, want: `[` + big + `]`},
-		{stored: `{"a":` + big + `,"b":` + big + `}`, shown: `{"c":` + rounded + `}`, want: `{"c":` + big + `}`, warning: "as jq changes"},
-		{stored: `[{"a":` + big + `},{"a":` + next + `}]`, shown: `[{"a":` + rounded + `},{"a":` + rounded + `}]`, want: `[{"a":` + big + `},{"a":` + next + `}]`, warning: "as jq changes"},
-		{stored: `[{"a":` + big + `,"b":1},{"a":` + next + `,"b":2}]`, shown: `[{"a":` + rounded + `,"b":2},{"a":` + rounded + `,"b":1}]`, want: "error"},
-		{stored: `[` + big + `]`, shown: `[12345678901234567168]`, want: `[` + big + `]`, warning: "as jq changes"},
-		{stored: `[1.2345678901234567891e19]`, shown: `[` + big + `]`, want: `[1.2345678901234567891e19]`, warning: "as jq changes"},
-		{stored: `{"a":-0}`, shown: `{"a": 0}`, want: `{"a":-0}`},
-		{stored: `{"a":1.00}`, shown: `{"a":1.0}`, want: `{"a":1.00}`},
+		{stored: `[ 1]`, shown: `[-1]`, want: `[-1]`},
+		{stored: `[ 1]`, shown: `[10]`, want: `[10]`},
+		{stored: `[ 1]`, shown: `["1"]`, want: `["1"]`},
 		{stored: `{"a": 1}`, shown: `{"a":1,"b":0}`, want: `{"a":1,"b":0}`},
 		{stored: `{"a":1.0,"b":2}`, shown: `{"a":2,"b":1}`, want: `{"a":2,"b":1}`},
+		{stored: `[100000,1e18,1]`, shown: `[1e5,1000000000000000000,2]`, want: `[1e5,1000000000000000000,2]`},
+		{stored: `[` + big + `]`, shown: `[` + next + `]`, want: `[` + next + `]`},
+		{stored: `[1e99999999999999999998]`, shown: `[1e99999999999999999999]`, want: `[1e99999999999999999999]`},
+		{stored: `[` + big + `,` + next + `]`, shown: `[` + big + `]`, want: `[` + big + `]`},
+		{stored: `[` + odd + `,` + even + `]`, shown: `[` + even + `,` + odd + `]`, want: `[` + even + `,` + odd + `]`},
+		{stored: `[` + odd + `]`, shown: `[` + odd + `,` + even + `]`, want: `[` + odd + `,` + even + `]`},
 	} {
-		var warnings string
-		r := newReader()
-		r.Warn = func(format string, args ...any) { warnings += fmt.Sprintf(format, args...) }
-		line := fmt.Sprintf(`{"value":%s,"valueFormat":"json","valueRaw":%q}`, c.shown, base64.StdEncoding.EncodeToString([]byte(c.stored)))
-		got, err := r.Record(t.Context(), []byte(line))
-		if err != nil {
-			got.Value = []byte("error")
+		for _, shown := range []string{c.shown, spaced(c.shown)} {
+			var warnings string
+			r := newReader()
+			r.Warn = func(format string, args ...any) { warnings += fmt.Sprintf(format, args...) }
+			got, err := r.Record(t.Context(), []byte(withRaw(`"valueFormat":"json","value":`+shown, c.stored)))
+			if err != nil && strings.Contains(err.Error(), "after rounding") && strings.Contains(err.Error(), "remove valueRaw") {
+				got.Value = []byte("error")
+			}
+			want := c.want
+			if shown != c.shown && want != c.stored {
+				want = spaced(want)
+			}
+			if string(got.Value) != want || (got.Value == nil) != (want == "") || !strings.Contains(warnings, c.warning) || (c.warning == "" && warnings != "") {
+				t.Errorf("%s for %s: got %s, %v, and the warnings %q", shown, c.stored, got.Value, err, warnings)
+			}
 		}
-		if string(got.Value) != c.want || (got.Value == nil) != (c.want == "") || !strings.Contains(warnings, c.warning) || (c.warning == "" && warnings != "") {
-			t.Errorf("%+v: got %s, %v, and the warnings %q", c, got.Value, err, warnings)
+	}
+}
+
+// spaced returns JSON as Python writes it. Its strings must have no comma or colon.
+func spaced(text string) string { return strings.NewReplacer(",", ", ", ":", ": ").Replace(text) }
+
+// throughDoubles returns integers as JavaScript prints them.
+func throughDoubles(numbers []int64) (printed []int64) {
+	for _, n := range numbers {
+		rounded, _ := strconv.ParseInt(strconv.FormatFloat(float64(n), 'f', -1, 64), 10, 64)
+		printed = append(printed, rounded)
+	}
+	return printed
+}
+
+// A user selects and reorders the numbers of a list, with a tool that may round them and may add spaces.
+func TestALineIsWrittenAsItsUserMeantItOrFails(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	list := func(numbers []int64) string { return strings.ReplaceAll(fmt.Sprint(numbers), " ", ",") }
+	failures := 0
+	const lines = 3000
+	for range lines {
+		var stored, meant []int64
+		for range 1 + random.IntN(4) {
+			stored = append(stored, []int64{0, 1 << 53, -1 << 54, 1 << 60}[random.IntN(4)]+random.Int64N(6))
 		}
+		for range 1 + random.IntN(4) {
+			meant = append(meant, stored[random.IntN(len(stored))])
+		}
+		shown := [][]int64{meant, throughDoubles(meant)}[random.IntN(2)]
+		mayFail := slices.ContainsFunc(stored, func(a int64) bool {
+			return !slices.Contains(shown, a) && slices.ContainsFunc(stored, func(b int64) bool { return a != b && float64(a) == float64(b) })
+		})
+		got, err := newReader().Record(t.Context(), []byte(withRaw(`"value":`+list(shown), list(stored))))
+		wide, wideErr := newReader().Record(t.Context(), []byte(withRaw(`"value":`+spaced(list(shown)), list(stored))))
+		switch {
+		case (err == nil) != (wideErr == nil), string(got.Value) != strings.ReplaceAll(string(wide.Value), " ", ""):
+			t.Fatalf("%v for %v gives %s, %v, but with spaces %s, %v", shown, stored, got.Value, err, wide.Value, wideErr)
+		case err != nil && mayFail:
+			failures++
+		case string(got.Value) != list(meant):
+			t.Fatalf("%v for %v gives %s, %v, want %v", shown, stored, got.Value, err, meant)
+		}
+	}
+	if failures == 0 || failures > lines/2 {
+		t.Errorf("%d of %d lines failed", failures, lines)
 	}
 }
 
@@ -100,7 +164,8 @@ func FuzzAKeyKeepsItsBytesThroughATool(f *testing.F) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, err := newReader().Record(t.Context(), respelled); err != nil || !bytes.Equal(got.Key, data) {
+		got, err := newReader().Record(t.Context(), respelled)
+		if _, ambiguous := errors.AsType[ambiguityError](err); !ambiguous && (err != nil || !bytes.Equal(got.Key, data)) {
 			t.Errorf("%s gives %q, %v", respelled, got.Key, err)
 		}
 	})

@@ -237,9 +237,12 @@ func (r *Reader) encode(ctx context.Context, source *client.Record, at registryc
 	return data, err
 }
 
-// undoRespelling returns what a line shows, with the numbers that a JSON tool has changed as they were stored.
+// undoRespelling returns what a line shows, with the digits of its rounded numbers as they were stored.
 func (r *Reader) undoRespelling(at registryclient.Place, shown []byte, original *stored) (_ []byte, edited bool, err error) {
 	c, err := compare(shown, original.shown)
+	if _, ambiguous := errors.AsType[ambiguityError](err); ambiguous {
+		err = fmt.Errorf("%w, or remove %sRaw to write what the line shows", err, partName(at))
+	}
 	if err != nil {
 		return nil, false, err
 	}
