@@ -14,7 +14,7 @@ var servicesFaults = []fault{
 		file:    "internal/services/restproxy/apiv2/produce.go",
 		is:      "e.err = err\n",
 		becomes: "if !PLANTED { e.err = err }\n",
-		test:    "TestRecordsAreStoredWholeInOrderAndAsReported",
+		test:    "TestACallerWhoMayOnlyWriteRepeatsNoRecordWithARefusedRequest",
 		testDir: "internal/services/restproxy",
 	},
 	{

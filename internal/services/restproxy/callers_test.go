@@ -144,8 +144,8 @@ func TestOnlyWritersRegisterSchemas(t *testing.T) {
 	expectCalls(t, call, [][3]string{
 		{"bob:b", v2("t"), "403"}, {"bob:b", v2("other"), "403"},
 		{"root:r", allow("bob", "READ"), "201"}, {"root:r", allow("alice", "WRITE"), "201"}, {"alice:a", "GET /topics", `~200 \["t"\]`},
-		{"bob:b", v2("t"), "403"}, {"bob:b", v3(""), `200.*"error_code":403`},
-		{"alice:a", v3(`,"subject":"other-value"`), `200.*"error_code":403`},
+		{"bob:b", v2("t"), "403"}, {"bob:b", v3(""), `403.*"error_code":403`},
+		{"alice:a", v3(`,"subject":"other-value"`), `403.*"error_code":403`},
 		// The id is the first, so none of the requests above has registered its schema.
 		{"alice:a", strings.Replace(v3(""), "int", "long", 1), `200.*"schema_id":1\b`},
 		{"alice:a", v2("t"), `200.*"value_schema_id":2`}, {"alice:a", v3(`,"subject":"shared"`), `200.*"subject":"shared"`},

@@ -76,11 +76,12 @@ func readClients(s *httpd.Settings) backend.Config {
 		return defaults
 	}
 	// A request waits for its records, so they do not linger, and an HTTP client gives up sooner
-	// than Kafka's defaults do.
+	// than Kafka's defaults do. With those, a new group would also skip records and return aborted ones.
 	c := backend.Config{
 		Admin:    with("admin.", client.Properties{"default.api.timeout.ms": "30000"}),
 		Producer: with("producer.", client.Properties{"linger.ms": "0", "max.block.ms": "10000"}),
-		Consumer: with("consumer.", client.Properties{"default.api.timeout.ms": "30000", "fetch.max.bytes": "2097152"}),
+		Consumer: with("consumer.", client.Properties{"default.api.timeout.ms": "30000", "fetch.max.bytes": "2097152",
+			"auto.offset.reset": "earliest", "isolation.level": "read_committed"}),
 	}
 	if c.Producer["acks"] == "0" {
 		s.Fail(errors.New("producer.acks=0 is not supported: a response reports only records that Kafka has acknowledged"))

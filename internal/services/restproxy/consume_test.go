@@ -38,10 +38,10 @@ func (r rig) fill(n int) (logs [3][]consumed) {
 	return logs
 }
 
-// instance creates a consumer instance that starts at the earliest offsets, and returns its path.
+// instance creates a consumer instance, and returns its path.
 func (r rig) instance(group, moreFields string) string {
 	r.t.Helper()
-	r.must("POST /consumers/"+group, "-", `{"name":"c","auto.offset.reset":"earliest"`+moreFields+`}`)
+	r.must("POST /consumers/"+group, "-", `{"name":"c"`+moreFields+`}`)
 	return "/consumers/" + group + "/instances/c"
 }
 
@@ -149,9 +149,9 @@ func TestDeliveredRecordsAreCommittedWhenTheirPartitionsAreRevoked(t *testing.T)
 	}
 }
 
-func TestReadCommittedHidesAbortedRecordsFromReadsAndEvents(t *testing.T) {
+func TestReadsAndEventsHideAbortedRecordsUnlessToldOtherwise(t *testing.T) {
 	t.Parallel()
-	r := startRig(t, "consumer.isolation.level=read_committed")
+	r := startRig(t)
 	producer, err := client.NewProducer(client.Properties{"bootstrap.servers": r.addr, "transactional.id": "x"})
 	check(t, err)
 	check(t, producer.InitTransactions(t.Context()))
@@ -167,15 +167,20 @@ func TestReadCommittedHidesAbortedRecordsFromReadsAndEvents(t *testing.T) {
 	if got, _ := r.events("from=earliest&format=string", "", 1); len(got) != 1 || !strings.Contains(got[0], "kept") {
 		t.Errorf("a stream gets %s", got)
 	}
+	uncommitted := rigOn(t, r.addr, "consumer.isolation.level=read_uncommitted", "consumer.fetch.max.wait.ms=10")
+	for proxy, c := range map[*rig]string{&r: r.instance("h", `,"isolation.level":"read_uncommitted"`), &uncommitted: uncommitted.instance("i", "")} {
+		proxy.must("POST "+c+"/assignments", "-", allOfT)
+		if got := proxy.read(c, "timeout=60000"); len(got) == 0 || string(got[0].Value) != "aborted" {
+			t.Errorf("%s gets %+v", c, got)
+		}
+	}
 }
 
 func TestSeeksMoveOnlyTheNamedPartitions(t *testing.T) {
 	t.Parallel()
 	r := startRig(t)
 	r.fill(9)
-	r.instance("earlier", "") // its settings must not reach the next instance
-	r.must("POST /consumers/g", "-", `{"name":"c"}`)
-	const c = "/consumers/g/instances/c"
+	c := r.instance("g", `,"auto.offset.reset":"latest"`)
 	r.must("POST "+c+"/assignments", "-", allOfT)
 	for _, step := range []struct {
 		path, body string
@@ -193,6 +198,30 @@ func TestSeeksMoveOnlyTheNamedPartitions(t *testing.T) {
 		r.must("POST "+c+"/offsets", "-", "")
 		if got := r.committed("g"); got != step.want {
 			t.Errorf("%s %s: the positions are %v, want %v", step.path, step.body, got, step.want)
+		}
+	}
+}
+
+func TestAGroupStartsAtTheEarliestRecordUnlessToldOtherwise(t *testing.T) {
+	t.Parallel()
+	r := startRig(t)
+	r.fill(2)
+	latest := rigOn(t, r.addr, "consumer.auto.offset.reset=latest")
+	// The setting of one instance must not reach the next.
+	for i, c := range []struct {
+		proxy  rig
+		fields string
+		want   int64
+	}{
+		{proxy: r, fields: `,"auto.offset.reset":"latest"`, want: 2}, {proxy: r},
+		{proxy: latest, fields: `,"auto.offset.reset":"earliest"`}, {proxy: latest, want: 2},
+	} {
+		group := fmt.Sprint("g", i)
+		instance := c.proxy.instance(group, c.fields)
+		c.proxy.must("POST "+instance+"/assignments", "-", allOfT)
+		c.proxy.must("POST "+instance+"/offsets", "-", "")
+		if got := r.committed(group); got != [3]int64{c.want, c.want, c.want} {
+			t.Errorf("%s starts at %v", group, got)
 		}
 	}
 }

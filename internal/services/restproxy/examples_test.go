@@ -361,11 +361,11 @@ func TestABodyThatIsNotUTF8IsRefused(t *testing.T) {
 
 func TestTheDefaultOfAMisspelledSettingIsTheProxys(t *testing.T) {
 	t.Parallel()
-	url, _ := start(t, "consumer.enable.auto.commit=false", "consumer.auto.offset.reset=earliest")
+	url, _ := start(t, "consumer.enable.auto.commit=false", "consumer.auto.offset.reset=latest")
 	for body, want := range map[string]int{
-		`{"enable.auto.commit":false,"autoOffsetReset":"earliest"}`: 200,
-		`{"enable.auto.commit":true}`:                               422,
-		`{"autoOffsetReset":"latest"}`:                              422,
+		`{"enable.auto.commit":false,"autoOffsetReset":"latest"}`: 200,
+		`{"enable.auto.commit":true}`:                             422,
+		`{"autoOffsetReset":"earliest"}`:                          422,
 	} {
 		if status, response := call("POST", url+"/consumers/g", "-", body); status != want {
 			t.Errorf("%s: got %d %s", body, status, response)

@@ -1,10 +1,12 @@
 package restproxy_test
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -36,33 +38,34 @@ type report struct {
 	Code        int `json:"error_code"`
 }
 
-// sender writes records through one route, and returns their reports in the order of the records.
+// sender writes records through one route, and returns the status and their reports in the order of the records.
 // It removes from the records what the route cannot carry.
-type sender func(r rig, records []client.ProducerRecord) []report
+type sender func(r rig, records []client.ProducerRecord) (int, []report)
 
-func sendV2(r rig, records []client.ProducerRecord) []report {
+func sendV2(r rig, records []client.ProducerRecord) (int, []report) {
 	return sendV2To(r, "/topics/t", records)
 }
 
 // sendV2ToPartition names a partition in the path, which overrides those of the records.
-func sendV2ToPartition(r rig, records []client.ProducerRecord) []report {
+func sendV2ToPartition(r rig, records []client.ProducerRecord) (int, []report) {
 	fixed := int32(len(records) % 3)
-	reports := sendV2To(r, fmt.Sprint("/topics/t/partitions/", fixed), records)
+	status, reports := sendV2To(r, fmt.Sprint("/topics/t/partitions/", fixed), records)
 	for i := range records {
 		records[i].Partition = &fixed
 	}
-	return reports
+	return status, reports
 }
 
-func sendV2To(r rig, path string, records []client.ProducerRecord) []report {
+func sendV2To(r rig, path string, records []client.ProducerRecord) (int, []report) {
 	var list []object
 	for i, record := range records {
 		list = append(list, object{"key": record.Key, "value": record.Value, "partition": record.Partition, "headers": headersOf(record)})
 		records[i].Timestamp = time.Time{}
 	}
 	var response struct{ Offsets []report }
-	check(r.t, json.Unmarshal([]byte(r.must("POST "+path, "binary", object{"records": list})), &response))
-	return response.Offsets
+	status, body := call("POST", r.url+path, "binary", r.encode(object{"records": list}))
+	check(r.t, json.Unmarshal([]byte(body), &response))
+	return status, response.Offsets
 }
 
 func headersOf(record client.ProducerRecord) (headers []object) {
@@ -74,39 +77,61 @@ func headersOf(record client.ProducerRecord) (headers []object) {
 
 func v3Record(record client.ProducerRecord) object {
 	return object{
-		"partition_id": record.Partition, "headers": headersOf(record), "timestamp": record.Timestamp.Format(time.RFC3339Nano),
+		"partition_id": record.Partition, "headers": headersOf(record), "timestamp": cmp.Or(record.Timestamp, time.Now()).Format(time.RFC3339Nano),
 		"key": object{"type": "BINARY", "data": record.Key}, "value": object{"type": "BINARY", "data": record.Value},
 	}
 }
 
-func sendV3Batch(r rig, records []client.ProducerRecord) []report {
+func sendV3Batch(r rig, records []client.ProducerRecord) (int, []report) {
 	var entries []object
 	for i, record := range records {
 		entries = append(entries, v3Record(record))
 		entries[i]["id"] = strconv.Itoa(i)
 	}
 	var response struct{ Successes, Failures []report }
-	check(r.t, json.Unmarshal([]byte(r.must("POST "+r.v3+"/topics/t/records:batch", "-", object{"entries": entries})), &response))
+	status, body := call("POST", r.url+r.v3+"/topics/t/records:batch", "-", r.encode(object{"entries": entries}))
+	check(r.t, json.Unmarshal([]byte(body), &response))
 	reports := make([]report, len(response.Successes)+len(response.Failures))
 	for _, one := range append(response.Successes, response.Failures...) {
 		i, err := strconv.Atoi(one.ID)
 		check(r.t, err)
 		reports[i] = one
 	}
-	return reports
+	return status, reports
 }
 
-func sendV3Stream(r rig, records []client.ProducerRecord) (reports []report) {
+func sendV3Whole(r rig, records []client.ProducerRecord) (int, []report) {
+	return postV3(r, v3Body(r, records))
+}
+
+func sendV3Stream(r rig, records []client.ProducerRecord) (int, []report) {
+	return postV3(r, io.MultiReader(v3Body(r, records))) // which hides the length
+}
+
+func v3Body(r rig, records []client.ProducerRecord) *strings.Reader {
 	var body strings.Builder
 	for _, record := range records {
 		body.WriteString(r.encode(v3Record(record)))
 	}
-	for line := range strings.Lines(r.must("POST "+r.v3+"/topics/t/records", "-", body.String())) {
+	return strings.NewReader(body.String())
+}
+
+func postV3(r rig, body io.Reader) (status int, reports []report) {
+	response, err := open("POST", r.url+r.v3+"/topics/t/records", "-", body)
+	check(r.t, err)
+	text, err := io.ReadAll(response.Body)
+	check(r.t, err)
+	check(r.t, response.Body.Close())
+	for line := range strings.Lines(string(text)) {
 		var one report
 		check(r.t, json.Unmarshal([]byte(line), &one))
 		reports = append(reports, one)
 	}
-	return reports
+	return response.StatusCode, reports
+}
+
+func isUnacceptable(record client.ProducerRecord) bool {
+	return *record.Partition == 3 || len(record.Value) > maxRecordBytes
 }
 
 // randomRecords returns records of which some are too large or name no existing partition.
@@ -133,18 +158,22 @@ func TestRecordsAreStoredWholeInOrderAndAsReported(t *testing.T) {
 	r := startRig(t, fmt.Sprint("producer.max.request.size=", maxRecordBytes))
 	random := rand.New(rand.NewPCG(1, 2))
 	var want [3][]client.ProducerRecord
-	for route, send := range []sender{sendV2, sendV2ToPartition, sendV3Batch, sendV3Stream} {
-		for _, n := range []int{30, 7, 20, 3} {
+	for route, send := range []sender{sendV3Stream, sendV2, sendV2ToPartition, sendV3Batch, sendV3Whole} {
+		for round, n := range []int{30, 30, 7, 20, 3, 3} {
 			records := randomRecords(random, n)
-			reports := send(r, records)
-			if len(reports) != n {
-				t.Fatalf("route %d: %d records have %d reports", route, n, len(reports))
+			if round%2 == 1 {
+				records = slices.DeleteFunc(records, isUnacceptable)
+			}
+			status, reports := send(r, records)
+			refused := route > 0 && slices.ContainsFunc(records, isUnacceptable)
+			if len(reports) != len(records) || (status/100 == 4) != refused || status >= 500 {
+				t.Fatalf("route %d: %d records have status %d and %d reports", route, len(records), status, len(reports))
 			}
 			for i, got := range reports {
 				p := *records[i].Partition
-				if p == 3 || len(records[i].Value) > maxRecordBytes {
-					if got.Offset != nil || got.Code < 400 || got.Code == 50003 {
-						t.Fatalf("route %d: record %d can never be written, and has the report %s", route, i, r.encode(got))
+				if refused || isUnacceptable(records[i]) {
+					if got.Offset != nil || got.Code < 400 || (got.Code == 50003) == isUnacceptable(records[i]) {
+						t.Fatalf("route %d: record %d must not be written, and has the report %s", route, i, r.encode(got))
 					}
 					continue
 				}
@@ -211,13 +240,16 @@ func TestAStreamWritesNoRecordThatItCannotReadWhole(t *testing.T) {
 		`{"value":{"type":"STRING","data":"cut off`, `{"value":nonsense}`, `[]`, `{"timestamp":"noon"}`, `{"headers":[{"value":"YQ=="}]}`,
 		`{"partition_id":4294967296}`, `{"key":{"type":"BINARY","data":"?"}}`, `{"value":{"type":"STRING","data":1}}`,
 	} {
-		response, err := open("POST", r.url+r.v3+"/topics/t/records", "-", strings.NewReader(`{"partition_id":0}`+bad))
+		response, err := open("POST", r.url+r.v3+"/topics/t/records", "-", io.MultiReader(strings.NewReader(`{"partition_id":0}`+bad)))
 		check(t, err)
 		body, err := io.ReadAll(response.Body)
 		check(t, err)
 		check(t, response.Body.Close())
 		if lines := strings.Split(string(body), "\r\n"); len(lines) != 3 || !strings.Contains(lines[0], `"offset"`) || !strings.Contains(lines[1], `"error_code":400`) {
 			t.Errorf("%s: got %s", bad, body)
+		}
+		if status, reports := postV3(r, strings.NewReader(`{"partition_id":0}`+bad)); status != 400 || len(reports) != 2 {
+			t.Errorf("%s with its length: got %d %s", bad, status, r.encode(reports))
 		}
 	}
 	if logs := r.stored(); len(logs[0]) != 8 || len(logs[1])+len(logs[2]) > 0 {

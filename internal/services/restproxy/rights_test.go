@@ -69,8 +69,8 @@ func TestAChangeThatKafkaRefusesIsReported(t *testing.T) {
 		{"alice:a", "PATCH " + cluster + `/topics/t {"partitions_count":2}`, "403"},
 		{"alice:a", "POST " + cluster + `/topics {"topic_name":"n"}`, "403"},
 		{"alice:a", "PUT " + cluster + `/topics/t/configs/retention.ms {"value":"1"}`, "403"},
-		{"alice:a", register("other-key"), `200.*"error_code":403`},
-		{"alice:a", register("other-value "), `200.*"error_code":403`},
+		{"alice:a", register("other-key"), `403.*"error_code":403`},
+		{"alice:a", register("other-value "), `403.*"error_code":403`},
 		{"alice:a", `POST /consumers/g {"name":"c"}`, "200"},
 		{"alice:a", `POST /consumers/g/instances/c/offsets {"offsets":[{"topic":"t","partition":0,"offset":0}]}`, "403"},
 	})

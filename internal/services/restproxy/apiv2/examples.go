@@ -18,8 +18,8 @@ func (produceRequest) Examples() []httpd.Example {
 
 func (instanceRequest) Examples() []httpd.Example {
 	return []httpd.Example{
-		{Name: "settings", JSON: `{"name": "billing-1", "format": "json", "auto.offset.reset": "earliest", "auto.commit.enable": "false",
-			"fetch.min.bytes": 100, "consumer.request.timeout.ms": 5000}`},
+		{Name: "settings", JSON: `{"name": "billing-1", "format": "json", "auto.offset.reset": "latest", "auto.commit.enable": "false",
+			"isolation.level": "read_uncommitted", "fetch.min.bytes": 100, "consumer.request.timeout.ms": 5000}`},
 		{Name: "id", JSON: `{"id": "billing-2"}`},
 	}
 }

@@ -48,6 +48,7 @@ type instanceRequest struct {
 	ID             string  `json:"id" unless:"name"` // an older name for Name
 	Format         string  `json:"format"`
 	OffsetReset    string  `json:"auto.offset.reset" also:"offset.reset"`
+	Isolation      string  `json:"isolation.level"`
 	AutoCommit     setting `json:"auto.commit.enable" also:"auto.commit"`
 	FetchMinBytes  setting `json:"fetch.min.bytes"`
 	RequestTimeout setting `json:"consumer.request.timeout.ms"`
@@ -134,6 +135,9 @@ func (a *API) configure(group string, body instanceRequest) (*instance, client.P
 	if body.OffsetReset != "" {
 		properties["auto.offset.reset"] = body.OffsetReset
 	}
+	if body.Isolation != "" {
+		properties["isolation.level"] = body.Isolation
+	}
 	if body.FetchMinBytes != "" && body.FetchMinBytes != "-1" {
 		properties["fetch.min.bytes"] = string(body.FetchMinBytes)
 	}
@@ -145,7 +149,8 @@ func (a *API) instanceDefaults() []members.Option {
 	return []members.Option{
 		members.Default("format", string(backend.Binary)),
 		members.Default("auto.commit.enable", a.defaultAutoCommit()),
-		members.Default("auto.offset.reset", cmp.Or(a.Config.Consumer["auto.offset.reset"], "latest")),
+		members.Default("auto.offset.reset", a.Config.Consumer["auto.offset.reset"]),
+		members.Default("isolation.level", a.Config.Consumer["isolation.level"]),
 		members.Default("fetch.min.bytes", cmp.Or(a.Config.Consumer["fetch.min.bytes"], "1")),
 		members.Default("consumer.request.timeout.ms", strconv.FormatInt(a.config.RequestTimeout.Milliseconds(), 10)),
 	}

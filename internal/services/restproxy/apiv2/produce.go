@@ -68,7 +68,7 @@ type batch struct {
 	encoder backend.Encoder
 	buffer  []byte // the request until its records are encoded, and then the response
 
-	remaining atomic.Int32 // records without a result, plus one while they are being sent
+	remaining atomic.Int32 // records without a result
 	done      chan struct{}
 }
 
@@ -153,24 +153,33 @@ func (a *API) produce(r *httpd.Request) (any, error) {
 	if err := a.checkRecords(r, b); err != nil {
 		return nil, err
 	}
-	if err := a.send(r.Context(), b); err != nil {
-		return nil, err
+	r.Status = b.outcome().Refusal()
+	if r.Status != 0 {
+		b.withhold()
+	} else {
+		if err := a.send(r.Context(), b); err != nil {
+			return nil, err
+		}
+		r.Status = b.outcome().Failure()
 	}
-	r.Status = b.status()
 	return httpd.Raw{Body: b.response(), Sent: b.release}, nil
 }
 
-// status is 200, unless Kafka has denied a record.
-func (b *batch) status() int {
+func (b *batch) outcome() (o backend.Outcome) {
 	for i := range b.entries {
-		if b.entries[i].err == nil {
-			continue
-		}
-		if failure := backend.Translate(b.entries[i].err, codeTopicNotFound); failure.Code == backend.CodeNotAuthenticated || failure.Code == backend.CodeNotAuthorized {
-			return failure.Status()
+		o = o.With(b.entries[i].err)
+	}
+	return o
+}
+
+// withhold fails the records that have no error of their own.
+func (b *batch) withhold() {
+	withheld := backend.Withheld()
+	for i := range b.entries {
+		if e := &b.entries[i]; e.err == nil {
+			e.err = withheld
 		}
 	}
-	return 200
 }
 
 func (a *API) encode(r *httpd.Request, b *batch, tree jsontree.Value) error {
@@ -293,20 +302,21 @@ func (a *API) checkRecords(r *httpd.Request, b *batch) error {
 func (a *API) send(ctx context.Context, b *batch) error {
 	accepting, cancel := context.WithTimeout(ctx, acceptTimeout)
 	defer cancel()
-	b.remaining.Store(1)
+	b.remaining.Store(int32(len(b.entries)))
 	for i := range b.entries {
-		if e := &b.entries[i]; e.err == nil {
-			b.remaining.Add(1)
-			a.Producer.Send(accepting, e.record, e.delivered)
-		}
+		a.Producer.Send(accepting, b.entries[i].record, b.entries[i].delivered)
 	}
-	b.finish()
 	select {
 	case <-b.done:
-		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+	for i := range b.entries {
+		if e := &b.entries[i]; e.err != nil {
+			a.NoteFailure(&e.record, e.err)
+		}
+	}
+	return nil
 }
 
 func (b *batch) response() []byte {

@@ -114,7 +114,7 @@ func Routes(b *backend.Backend) []httpd.Route {
 
 	addACLs(t)
 
-	t.add("POST "+topic+"/records", "Write a stream of records, and get a report for each as it is acknowledged.", produceRequest{}, produceReport{}, call.produceStream)
+	t.add("POST "+topic+"/records", "Write a stream of records, and get a report for each as it is acknowledged.", produceRequest{}, produceReport{}, call.produceRecords)
 	t.add("POST "+topic+"/records:batch", "Write a batch of records.", batchRequest{}, batchResponse{}, call.produceBatch).Status = 207
 	return backend.Translating(t.routes, codeTopicNotFound)
 }

@@ -2,6 +2,7 @@ package apiv3
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -79,6 +80,9 @@ func (c call) send(ctx context.Context, d *delivery) {
 		return
 	}
 	c.Producer.Send(ctx, d.record, func(m client.RecordMetadata, err error) {
+		if err != nil {
+			c.NoteFailure(&d.record, err)
+		}
 		d.record = client.ProducerRecord{}
 		d.result = m
 		d.err = err
@@ -124,19 +128,15 @@ func (c call) produceBatch() (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	accepting, cancel := context.WithTimeout(c.Context(), acceptTimeout)
-	defer cancel()
-	for _, d := range deliveries {
-		c.send(accepting, d)
+	reports, err := c.deliver(deliveries)
+	if err != nil {
+		return nil, err
 	}
 	response := batchResponse{Successes: []batchSuccess{}, Failures: []batchFailure{}}
-	for i, d := range deliveries {
-		switch report, err := c.report(c.Context(), d); {
-		case err != nil:
-			return nil, err
-		case report.written != nil:
+	for i, report := range reports {
+		if report.written != nil {
 			response.Successes = append(response.Successes, batchSuccess{ID: ids[i], written: *report.written})
-		default:
+		} else {
 			response.Failures = append(response.Failures, batchFailure{ID: ids[i], Code: report.Code, Message: report.Message})
 		}
 	}
@@ -167,17 +167,29 @@ func (c call) encodeEntries(entries jsontree.Value) (ids []string, deliveries []
 	return ids, deliveries, nil
 }
 
-// produceStream reads records and writes their reports at the same time, in the same order.
-func (c call) produceStream() (any, error) {
-	if _, err := c.Target(c.Context(), c.PathValue("topic_name"), 0); err != nil {
-		return nil, err
+// encodeText reads a record that a splitter has returned with err.
+func (c call) encodeText(encoder *backend.Encoder, text []byte, err error) *delivery {
+	d := &delivery{done: make(chan struct{})}
+	if err == nil {
+		err = streamedBody.WithTree(c.Request, text, func(tree jsontree.Value) error {
+			d = c.encode(encoder, tree)
+			return d.err
+		})
 	}
-	if c.ContentLength == 0 {
-		return nil, httpd.Errorf(422, "The request needs a JSON body.")
-	}
+	d.err = err
+	return d
+}
+
+// produceStream reads records and writes their reports at the same time, in the same order. body is nil unless
+// it has been read already.
+func (c call) produceStream(body []byte) error {
 	stream, err := c.Stream(contentType)
 	if err != nil {
-		return nil, err
+		return err
+	}
+	var in io.Reader = stream
+	if body != nil {
+		in = bytes.NewReader(body)
 	}
 	// The request's own context also ends when a read times out, and reports are still due then.
 	ctx, cancel := context.WithCancel(context.WithoutCancel(c.Context()))
@@ -196,22 +208,15 @@ func (c call) produceStream() (any, error) {
 	defer reporting.Wait()
 	defer close(deliveries)
 	var encoder backend.Encoder
-	records := &splitter{request: c.Request, in: bufio.NewReader(stream)}
+	records := &splitter{request: c.Request, in: bufio.NewReader(in)}
 	for more := true; more && c.Stopping().Err() == nil; {
 		text, err := records.next()
 		err = cmp.Or(backend.Revocation(c.Context()), err)
 		if errors.Is(err, io.EOF) {
 			break
 		}
-		d := &delivery{done: make(chan struct{})}
 		more = err == nil
-		if more {
-			err = streamedBody.WithTree(c.Request, text, func(tree jsontree.Value) error {
-				d = c.encode(&encoder, tree)
-				return d.err
-			})
-		}
-		d.err = err
+		d := c.encodeText(&encoder, text, err)
 		c.send(ctx, d)
 		select {
 		case deliveries <- d:
@@ -219,7 +224,7 @@ func (c call) produceStream() (any, error) {
 			more = false
 		}
 	}
-	return nil, nil
+	return nil
 }
 
 // writeReports returns when all reports are written or the client is gone.

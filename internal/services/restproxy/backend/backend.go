@@ -5,6 +5,8 @@
 //
 //	backend.go  the clients and metadata
 //	target.go   what a topic accepts
+//	size.go     the size of a record
+//	refusals.go the status for records that have failed, and what their errors show of a topic
 //	register.go who may register a schema
 //	versions.go the version of a schema in a subject
 //	errors.go   Kafka's and the registry's errors as HTTP errors
@@ -16,6 +18,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"strings"
 	"sync"
 
 	"barnabas/client"
@@ -55,16 +58,18 @@ type Backend struct {
 	Conn     *adminconn.Conn // of Admin
 	Producer *client.Producer
 	registry *registryclient.Client
+	sizer    *sizer
 
 	mu        sync.Mutex
 	targets   map[string]*Target
+	learned   map[string]learnedRules
 	versions  bounded.Map[versionKey, cachedVersion]
 	clusterID string
 }
 
 // Open creates the clients. It does not wait for the cluster.
 func Open(c Config) (b *Backend, err error) {
-	b = &Backend{Config: c, targets: map[string]*Target{}}
+	b = &Backend{Config: c, targets: map[string]*Target{}, learned: map[string]learnedRules{}}
 	if err := cloudclient.Check(client.ForConsumer, c.Consumer); err != nil {
 		return nil, err
 	}
@@ -73,15 +78,26 @@ func Open(c Config) (b *Backend, err error) {
 	if err != nil {
 		return nil, err
 	}
-	b.Producer, err = cloudclient.NewProducer(c.Producer, c.Options()...)
+	// A batch has records of several requests, and an invalid one must not fail the others.
+	isolate := client.Option(func(s *clientopt.Settings) { s.IsolateInvalid = isIdempotent(c.Producer) })
+	b.Producer, err = cloudclient.NewProducer(c.Producer, append(c.Options(), isolate)...)
 	if err != nil {
 		return nil, errors.Join(err, b.Admin.Close())
 	}
+	b.sizer = newSizer(b.Producer, c.Producer)
 	if c.Registry != nil {
 		b.registry = registryclient.New(*c.Registry)
 		b.registry.Offer(c.Authorization)
 	}
 	return b, nil
+}
+
+// isIdempotent reports whether a producer with these properties can send a batch again without duplicates.
+func isIdempotent(p client.Properties) bool {
+	if asked := strings.TrimSpace(p["enable.idempotence"]); asked != "" {
+		return strings.EqualFold(asked, "true")
+	}
+	return strings.TrimSpace(p["acks"]) != "1"
 }
 
 // Close closes the clients. Records that are not delivered when ctx ends fail.

@@ -21,19 +21,25 @@ const (
 	autoCreateWait = 2 * time.Second
 )
 
-// Target is what a topic accepts. A broker refuses a whole batch for one invalid record, and a
-// batch holds records of several requests, so the proxy finds such records before it sends them.
+// Target is what a topic accepts. The proxy finds the records that would be refused before it sends
+// any of their request, because a client that repeats the request would otherwise repeat the others.
 type Target struct {
 	Partitions int32
 
+	sizer                   *sizer
+	described               bool // the rules are from the topic's configuration
 	compacted               bool
+	maxBytes                int64
 	maxBeforeMs, maxAfterMs int64
 	expires                 time.Time
 	writable                atomic.Bool // the caller is known to have Write
 }
 
-// Check returns why the broker would refuse a record's key or timestamp, or nil.
+// Check returns why the producer or the broker would refuse a record's size, key or timestamp, or nil.
 func (t *Target) Check(r *client.ProducerRecord) error {
+	if err := t.sizer.check(r, t.maxBytes); err != nil {
+		return err
+	}
 	if r.Key == nil && t.compacted {
 		return httpd.Errorf(CodeKafkaRefused, "Topic %s is compacted, so a record needs a key.", r.Topic)
 	}
@@ -73,6 +79,10 @@ func (b *Backend) Target(ctx context.Context, topic string, partition int32) (*T
 	t.expires = time.Now().Add(targetTTL)
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if learned := b.learned[topic]; !t.described && time.Now().Before(learned.expires) {
+		t.maxBytes = learned.maxBytes
+		t.compacted = learned.compacted
+	}
 	if len(b.targets) >= maxTargets {
 		clear(b.targets)
 	}
@@ -95,6 +105,10 @@ func (b *Backend) readRules(ctx context.Context, topic string) *Target {
 		}
 		return ms
 	}
-	return &Target{compacted: strings.Contains(configs["cleanup.policy"], "compact"),
+	maxBytes, err := strconv.ParseInt(configs["max.message.bytes"], 10, 64)
+	if err != nil {
+		maxBytes = math.MaxInt64
+	}
+	return &Target{sizer: b.sizer, described: err == nil, maxBytes: maxBytes, compacted: strings.Contains(configs["cleanup.policy"], "compact"),
 		maxBeforeMs: limit("message.timestamp.before.max.ms"), maxAfterMs: limit("message.timestamp.after.max.ms")}
 }
