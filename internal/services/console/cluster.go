@@ -127,6 +127,9 @@ func (c *cluster) serve(route backend.Route, r *httpd.Request) (any, error) {
 		}
 		session = found.session
 	}
+	if route.Streams {
+		r.SetHeader("X-Accel-Buffering", "no") // nginx would hold records back
+	}
 	r.SetHeader(markHeader, backend.State[outcomes](session).mark())
 	request := &backend.Request{Request: r, Session: session}
 	switch {
@@ -141,9 +144,6 @@ func (c *cluster) serve(route backend.Route, r *httpd.Request) (any, error) {
 // handle calls a handler with a context that ends with parent, the session or the route's limit.
 func (c *cluster) handle(parent context.Context, route backend.Route, request *backend.Request) (any, error) {
 	r := request.Request
-	if route.Streams {
-		r.SetHeader("X-Accel-Buffering", "no") // nginx would hold records back
-	}
 	ctx, cancel := context.WithCancel(parent)
 	defer cancel()
 	defer context.AfterFunc(request.Ended(), cancel)()

@@ -45,7 +45,7 @@ export function App({ areas }: { areas: Area[] }) {
         <a className="skip" href="#content">
           Skip to content
         </a>
-        <Sidebar items={areas.flatMap((area) => area.nav).sort((a, b) => a.order - b.order)} />
+        <Sidebar items={areas.flatMap((area) => area.nav).sort((a, b) => a.order - b.order)} sessionError={query.error} />
         <Content areas={areas} />
       </div>
       <Toasts />

@@ -1,4 +1,4 @@
-import { Keyboard, LogOut, Moon, Sun, UserRound } from 'lucide-react';
+import { Keyboard, LogOut, Menu, Moon, Sun, UserRound, X } from 'lucide-react';
 import { useEffect, useState } from 'react';
 import {
   api,
@@ -11,6 +11,7 @@ import {
   Link,
   type NavItem,
   navigate,
+  Notice,
   ROOT,
   SESSION_PATH,
   setTheme,
@@ -24,19 +25,27 @@ import logo from './logo.svg';
 
 const SECTIONS = ['Cluster', 'Data', 'Integration', 'Security'] as const;
 
-export function Sidebar({ items }: { items: NavItem[] }) {
+export function Sidebar({ items, sessionError }: { items: NavItem[]; sessionError: Error | null }) {
   const session = useSession();
-  const first = `/${useLocation().path.split('/')[1]}`;
+  const { path } = useLocation();
+  const first = `/${path.split('/')[1]}`;
+  // On a phone, the menu is open until the next navigation.
+  const [menu, setMenu] = useState(false);
   const other = useTheme() === 'dark' ? 'light' : 'dark';
   const [help, setHelp] = useState(false);
   const signOut = useAction(() => api('DELETE', SESSION_PATH));
   useShortcuts(items, setHelp);
   return (
-    <aside className="sidebar">
+    <aside className={menu ? 'sidebar open' : 'sidebar'}>
       <Link to="/" className="brand">
         <img src={logo} alt="" width={26} height={26} />
         Barnabas
       </Link>
+      <div className="menu-button">
+        <Button icon={menu ? X : Menu} aria-expanded={menu} onClick={() => setMenu(!menu)}>
+          Menu
+        </Button>
+      </div>
       {CLUSTER && <ClusterSwitcher />}
       {session.readOnly && <Badge tone="warn">Read-only mode</Badge>}
       <nav aria-label="Main">
@@ -46,7 +55,7 @@ export function Sidebar({ items }: { items: NavItem[] }) {
             {items
               .filter((item) => item.section === section)
               .map(({ to, label, icon: Icon }) => (
-                <Link key={to} to={to} aria-current={to === first ? 'page' : undefined}>
+                <Link key={to} to={to} onClickCapture={() => setMenu(false)} aria-current={to === first ? 'page' : undefined}>
                   <Icon size={16} aria-hidden />
                   {label}
                 </Link>
@@ -54,6 +63,11 @@ export function Sidebar({ items }: { items: NavItem[] }) {
           </div>
         ))}
       </nav>
+      {sessionError && (
+        <Notice tone="bad" title="The session could not be checked">
+          {sessionError.message}
+        </Notice>
+      )}
       <ErrorNotice error={signOut.error} />
       {session.user && (
         <div className="sidebar-row">

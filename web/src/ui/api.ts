@@ -1,7 +1,7 @@
-import { keepPreviousData, QueryClient, useMutation, type UseMutationResult, useQuery } from '@tanstack/react-query';
-import { createContext, useContext, useEffect, useRef } from 'react';
+import { keepPreviousData, QueryClient, useMutation, type UseMutationResult, useQuery, type UseQueryResult } from '@tanstack/react-query';
+import { createContext, useContext, useEffect, useRef, useState } from 'react';
 import { sendChange } from './changes';
-import { ApiError, refusalOf, UnknownOutcome } from './errors';
+import { ApiError, Overdue, refusalOf, UnknownOutcome } from './errors';
 import { toast, toastFailure } from './toast';
 import { lastActionAt, send } from './transport';
 
@@ -65,14 +65,58 @@ export interface GetOptions {
   keep?: boolean;
 }
 
-export function useGet<T>(path: string, params?: QueryParams, { every, enabled, keep }: GetOptions = {}) {
-  return useQuery<T>({
+/** A reading is overdue after this time, or after three times as long as the last one took. */
+const OVERDUE_MS = 5000;
+/** The server ends a reading after 15 s, so one that takes this long is stuck on the way. */
+const GIVE_UP_MS = 30_000;
+const RETRY_MS = 5000;
+
+async function read<T>(path: string, params: QueryParams | undefined, signal: AbortSignal) {
+  const limit = AbortSignal.timeout(GIVE_UP_MS);
+  try {
+    return await api<T>('GET', path, { params, signal: AbortSignal.any([signal, limit]) });
+  } catch (error) {
+    throw error instanceof ApiError || signal.aborted ? error : new ApiError(0, 'The console’s server does not respond.');
+  }
+}
+
+/** Reports whether a fetch has been running for unusually long. */
+function useOverdue(fetching: boolean) {
+  const [overdue, setOverdue] = useState(false);
+  const lastMs = useRef(0);
+  useEffect(() => {
+    if (!fetching) return;
+    const began = Date.now();
+    const timer = setTimeout(setOverdue, Math.max(OVERDUE_MS, 3 * lastMs.current), true);
+    return () => {
+      clearTimeout(timer);
+      lastMs.current = Math.min(Date.now() - began, OVERDUE_MS);
+      setOverdue(false);
+    };
+  }, [fetching]);
+  return fetching && overdue;
+}
+
+const OVERDUE = new Overdue();
+
+/** A reading. One that has failed for a reason that may pass is tried again. A refresh that hangs counts as failed. */
+export function useGet<T>(path: string, params?: QueryParams, { every, enabled, keep }: GetOptions = {}): UseQueryResult<T> {
+  const query = useQuery<T>({
     queryKey: [path, params],
-    queryFn: ({ signal }) => api<T>('GET', path, { params, signal }),
-    refetchInterval: every,
+    queryFn: ({ signal }) => read<T>(path, params, signal),
+    refetchInterval: ({ state: { error } }) => every ?? (error instanceof ApiError && error.mayPass ? RETRY_MS : false),
     enabled,
     placeholderData: keep ? keepPreviousData : undefined,
   });
+  const overdue = useOverdue(query.isFetching);
+  // The library forgets the error of a first reading while it tries again.
+  const subject = JSON.stringify([path, params]);
+  const [last, setLast] = useState<{ subject: string; error: Error }>();
+  if (query.error && query.error !== last?.error) setLast({ subject, error: query.error });
+  const retrying = query.isFetching && query.dataUpdatedAt === 0 && query.errorUpdateCount > 0 && last?.subject === subject;
+  const error = query.error ?? (retrying ? last.error : overdue && query.data !== undefined ? OVERDUE : null);
+  if (error === query.error) return query;
+  return { ...query, error, status: 'error', isError: true, isSuccess: false, isPending: false, isLoading: false } as UseQueryResult<T>;
 }
 
 /**

@@ -9,6 +9,18 @@ export class ApiError extends Error {
     this.status = status;
     this.code = code;
   }
+
+  /** The same request may succeed later. */
+  get mayPass() {
+    return this.status === 0 || this.status >= 500;
+  }
+}
+
+/** Stands for the result of a refresh that is taking too long. */
+export class Overdue extends Error {
+  constructor() {
+    super('The response is taking longer than usual.');
+  }
 }
 
 /** The end of a change that may or may not have been made. */

@@ -1,7 +1,7 @@
 import { Fragment, type ReactNode, useEffect } from 'react';
 import { CLUSTER } from './address';
 import { Link } from './router';
-import type { Tone } from './status';
+import { type Tone, useTone } from './status';
 
 interface PageProps {
   title: string;
@@ -74,7 +74,7 @@ export function Stat({ label, value, hint, tone }: { label: string; value: React
   return (
     <div className="stat" role="group" aria-label={label}>
       <div className="stat-label">{label}</div>
-      <div className={`stat-value ${tone ?? ''}`}>{value}</div>
+      <div className={`stat-value ${useTone(tone ?? 'neutral')}`}>{value}</div>
       {hint && <div className="stat-hint">{hint}</div>}
     </div>
   );

@@ -1,9 +1,9 @@
 // What could not be read is shown as unknown, never as good.
 import type { UseQueryResult } from '@tanstack/react-query';
-import { type ReactNode, useEffect, useState } from 'react';
+import { type ReactNode, useContext, useEffect, useState } from 'react';
 import type { Incomplete } from './api';
-import { ApiError } from './errors';
-import { ErrorNotice, Notice, Spinner } from './status';
+import { ApiError, Overdue } from './errors';
+import { ErrorNotice, Notice, Spinner, StaleContext } from './status';
 
 /** The result of a query, unless its last attempt has failed. Use it instead of data outside Loaded. */
 export const known = <T,>(query: UseQueryResult<T>) => (query.error ? undefined : query.data);
@@ -53,16 +53,24 @@ export function Missing({ from }: { from: unknown }) {
 export function Loaded<T>({ query, children }: { query: UseQueryResult<T>; children: (data: T) => ReactNode }) {
   const gone = query.error instanceof ApiError && [403, 404].includes(query.error.status);
   const data = gone ? undefined : query.data;
+  const stale = useContext(StaleContext) || query.error !== null;
+  const overdue = query.error instanceof Overdue;
   return (
     <>
-      <ErrorNotice error={query.error} retry={() => void query.refetch()} />
+      {!overdue && <ErrorNotice error={query.error} retry={() => void query.refetch()} />}
       {data !== undefined && query.error && (
-        <Notice tone="warn">
-          What follows was read <Age since={query.dataUpdatedAt} />, and may no longer be true.
+        <Notice tone="warn" title={overdue && query.error.message}>
+          {query.isPlaceholderData ? (
+            'What follows is the result of your previous choice.'
+          ) : (
+            <>
+              What follows was read <Age since={query.dataUpdatedAt} />, and may no longer be true.
+            </>
+          )}
         </Notice>
       )}
       <Missing from={data} />
-      {data !== undefined ? children(data) : !query.error && <Spinner />}
+      <StaleContext value={stale}>{data !== undefined ? children(data) : !query.error && <Spinner />}</StaleContext>
     </>
   );
 }

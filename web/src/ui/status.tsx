@@ -1,13 +1,21 @@
 import { CircleAlert, CircleCheck, Inbox, Info, TriangleAlert } from 'lucide-react';
-import type { ReactNode } from 'react';
+import { createContext, type ReactNode, useContext } from 'react';
 import { Button } from './button';
 import { ApiError, UnknownOutcome } from './errors';
 
 export type Tone = 'ok' | 'warn' | 'bad' | 'info' | 'neutral';
 
+/** Is true around data whose refresh has failed. */
+export const StaleContext = createContext(false);
+
+/** Returns the tone in which to draw something. Old data is never drawn as good. */
+export function useTone(tone: Tone) {
+  return useContext(StaleContext) && tone === 'ok' ? 'neutral' : tone;
+}
+
 export function Badge({ tone = 'neutral', title, children }: { tone?: Tone; title?: string; children: ReactNode }) {
   return (
-    <span className={`badge ${tone}`} title={title}>
+    <span className={`badge ${useTone(tone)}`} title={title}>
       {children}
     </span>
   );
@@ -16,7 +24,7 @@ export function Badge({ tone = 'neutral', title, children }: { tone?: Tone; titl
 const icons = { ok: CircleCheck, warn: TriangleAlert, bad: CircleAlert, info: Info, neutral: Info };
 
 export function Notice({
-  tone = 'info',
+  tone: wanted = 'info',
   title,
   action,
   children,
@@ -26,6 +34,7 @@ export function Notice({
   action?: ReactNode;
   children?: ReactNode;
 }) {
+  const tone = useTone(wanted);
   const Icon = icons[tone];
   return (
     <div className={`notice ${tone}`} role={tone === 'bad' ? 'alert' : undefined}>
