@@ -3,6 +3,7 @@ package group
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"barnabas/client"
@@ -35,6 +36,7 @@ func deleteCommand() short.Command {
 type storedGroup struct {
 	groupadmin.Group
 	store      groupadmin.OffsetStore
+	offsets    client.Offsets
 	partitions map[string][]client.TopicPartition // those with an offset, by topic
 }
 
@@ -71,7 +73,7 @@ func (k cluster) readGroup(c *short.Call, id string) (storedGroup, error) {
 		return storedGroup{}, err
 	}
 	store, offsets, err := k.offsets(c.Context, id)
-	g := storedGroup{Group: described, store: store, partitions: map[string][]client.TopicPartition{}}
+	g := storedGroup{Group: described, store: store, offsets: offsets, partitions: map[string][]client.TopicPartition{}}
 	for _, p := range adminops.SortedPartitions(offsets) {
 		g.partitions[p.Topic] = append(g.partitions[p.Topic], p)
 	}
@@ -105,6 +107,11 @@ func (k cluster) removeGroups(c *short.Call, groups []storedGroup) error {
 	if err := c.Confirm("delete "+phrase.Counted(len(ids), "group"), details...); err != nil {
 		return err
 	}
+	for _, g := range groups {
+		if err := checkUnchanged(c, g.GroupID, g.store, g.offsets, func(client.TopicPartition) bool { return true }); err != nil {
+			return err
+		}
+	}
 	err := k.admin.DeleteConsumerGroups(c.Context, ids...)
 	results.AddSucceeded("group", ids, err, "deleted")
 	return errors.Join(err, c.PrintResults("group", results))
@@ -125,6 +132,11 @@ func removeOffsets(c *short.Call, groups []storedGroup, topics []string) error {
 	}
 	if len(details) > 0 {
 		if err := c.Confirm("delete offsets", details...); err != nil {
+			return err
+		}
+	}
+	for _, g := range groups {
+		if err := checkUnchanged(c, g.GroupID, g.store, g.offsets, func(p client.TopicPartition) bool { return slices.Contains(topics, p.Topic) }); err != nil {
 			return err
 		}
 	}

@@ -2,6 +2,8 @@ package group
 
 import (
 	"context"
+	"errors"
+	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -55,6 +57,26 @@ func (k cluster) offsets(ctx context.Context, id string) (groupadmin.OffsetStore
 	}
 	offsets, err := store.List(ctx)
 	return store, offsets, err
+}
+
+// checkUnchanged fails if the offset of an affected partition is no longer the one that the user has
+// confirmed. A consumer can start, commit and stop while the question waits. With --yes nothing has waited.
+func checkUnchanged(c *short.Call, id string, store groupadmin.OffsetStore, shown client.Offsets, affected func(client.TopicPartition) bool) error {
+	if c.Has("yes") {
+		return nil
+	}
+	current, err := store.List(c.Context)
+	if err != nil && !errors.Is(err, client.ErrUnknownGroup) {
+		return err
+	}
+	for _, p := range append(adminops.SortedPartitions(shown), adminops.SortedPartitions(current)...) {
+		before, had := shown[p]
+		now, has := current[p]
+		if affected(p) && (had != has || before.Offset != now.Offset) {
+			return fmt.Errorf("nothing was changed: the offset of the group %q in %s has changed since it was read; run the command again", id, p)
+		}
+	}
+	return nil
 }
 
 // checkEmpty spares the user a question about what the coordinator would refuse.

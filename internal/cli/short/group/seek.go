@@ -54,6 +54,7 @@ type seekPlan struct {
 	group groupadmin.Group // the zero value if the group does not exist
 	store groupadmin.OffsetStore
 	moves []move
+	own   client.Offsets // of the group when the plan was made
 }
 
 func seek(c *short.Call) error {
@@ -114,7 +115,7 @@ func (k cluster) planSeek(c *short.Call, selection adminops.Selection, to destin
 		return seekPlan{}, err
 	}
 	offsets, err := to.compute(adminops.ListerOf(c.Context, k.admin.Admin), partitions, base)
-	plan := seekPlan{group: g, store: store}
+	plan := seekPlan{group: g, store: store, own: own}
 	for _, n := range offsets {
 		m := move{Topic: n.Partition.Topic, Partition: n.Partition.Partition, Offset: n.Offset, Adjusted: n.Adjusted}
 		if previous, ok := own[n.Partition]; ok {
@@ -187,6 +188,12 @@ func (p seekPlan) apply(c *short.Call, to destination) error {
 		details = append(details, "The state stores keep their contents; barnabas streams-groups --reset-offsets can delete the internal topics.")
 	}
 	if err := c.Confirm(action, details...); err != nil {
+		return err
+	}
+	if err := checkUnchanged(c, c.Args[0], p.store, p.own, func(at client.TopicPartition) bool {
+		_, moved := offsets[at]
+		return moved
+	}); err != nil {
 		return err
 	}
 	err := p.store.Alter(c.Context, offsets)
