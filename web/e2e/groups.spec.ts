@@ -1,13 +1,6 @@
+import { commit, committed, createGroup, openTransaction, records } from './groups-setup';
 import { checkScreen, cli, expect, produce, stack, startCli, test, unique } from './harness';
 import { stop } from './processes';
-
-const records = (n: number) => Array.from({ length: n }, (_, i) => `record ${i}`);
-
-/** The committed offset of partition 0, as the command-line tool reports it. */
-async function committed(group: string, topic: string) {
-  const described = await cli('consumer-groups', ['--describe', '--group', group]);
-  return new RegExp(`${topic} +0 +(\\d+)`).exec(described)?.[1];
-}
 
 for (const protocol of ['classic', 'consumer']) {
   test(`a ${protocol} group shows its members, its lag and why it rebalanced`, async ({ page }) => {
@@ -117,4 +110,53 @@ test('a share group shows the record that comes back, and its start offset is re
   await page.getByRole('button', { name: 'Apply' }).click();
   await expect(page.getByRole('dialog')).toHaveCount(0);
   await expect(page.getByRole('table', { name: 'Findings' })).toContainText('No consumer fetches the partition');
+});
+
+test('a group that never commits is not shown as well', async ({ page }) => {
+  const [topic, group] = [unique('events'), unique('forgetful')];
+  await cli('topics', ['--create', '--topic', topic, '--partitions', '1']);
+  await produce(topic, records(50));
+  startCli('console-consumer', ['--topic', topic, '--group', group, '--command-property', 'enable.auto.commit=false']);
+  await page.goto(`/groups?topic=${topic}`);
+  await expect(page.getByRole('row', { name: group })).toContainText(/No commits.*Unknown/);
+  await page.getByRole('link', { name: group }).click();
+  await expect(page.getByText('The group has never committed')).toBeVisible();
+  await expect(page.getByRole('group', { name: 'Lag', exact: true })).toContainText('Unknown');
+  await checkScreen(page, 'group-uncommitted');
+});
+
+test('a preview follows the consumer that the user stops, and a deleted group has no buttons', async ({ page }) => {
+  const { topic, group } = await createGroup();
+  const consumer = startCli('console-consumer', ['--topic', topic, '--group', group]);
+  await page.goto(`/groups/${group}`);
+  await expect(page.getByRole('group', { name: 'State' })).toContainText('Stable');
+  await page.getByRole('button', { name: 'Reset offsets' }).click();
+  await page.getByLabel('Reset to').selectOption('shift');
+  await page.getByLabel('Records', { exact: true }).fill('-10');
+  await expect(page.getByRole('dialog')).toContainText('reads 10 records again');
+  await produce(topic, records(102));
+  await expect.poll(() => committed(group, topic)).toBe('142');
+  await stop(consumer);
+  await page.getByRole('button', { name: 'Apply' }).click();
+  await expect(page.getByRole('dialog')).toHaveCount(0);
+  expect(await committed(group, topic)).toBe('132');
+
+  await cli('consumer-groups', ['--delete', '--group', group]);
+  await expect(page.getByRole('alert')).toContainText('There is no group');
+  await expect(page.getByRole('button', { name: /Reset offsets|Delete/ })).toHaveCount(0);
+});
+
+test('a blocked group links to its transaction, which is found by its topic', async ({ page }) => {
+  const { topic, group } = await createGroup();
+  const id = unique('transfer');
+  await commit(group, topic, 40);
+  openTransaction(topic, id);
+  await page.goto(`/groups/${group}`);
+  await page.getByRole('link', { name: `Show the transaction ${id}` }).click();
+  await expect(page.getByRole('heading', { level: 1 })).toHaveText(id);
+  await page.goto('/transactions');
+  await page.getByLabel('Topic', { exact: true }).fill(`${topic}-other`);
+  await expect(page.getByText('No transaction matches')).toBeVisible();
+  await page.getByLabel('Topic', { exact: true }).fill(topic);
+  await expect(page.getByRole('row', { name: id })).toBeVisible();
 });

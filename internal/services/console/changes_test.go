@@ -43,8 +43,9 @@ func TestOffsetsChangeOnlyInTheChosenPartitions(t *testing.T) {
 		"2 3 2": {To: "shift", Value: new(int64(1))},
 	} {
 		r.check(r.admin.AlterConsumerGroupOffsets(t.Context(), "g", client.Offsets{all[0]: client.At(1), all[1]: client.At(2), all[2]: client.At(1)}))
-		var changes []groups.Change
-		r.Must("POST", "/api/groups/reset-preview?group=g", reset, &changes)
+		var shown groups.Preview
+		r.Must("POST", "/api/groups/reset-preview?group=g", reset, &shown)
+		changes := shown.Changes
 		r.Must("PUT", "/api/groups/offsets?group=g", changes, nil)
 		if got := committed(); got != want {
 			t.Errorf("%+v: the offsets are %s, want %s", reset, got, want)

@@ -23,8 +23,9 @@ func TestGapsOfARestoreAreNeitherLagNorRecords(t *testing.T) {
 	r.awaitGroup("?group=g", "the lag", hasLag)
 	r.listedGroup("t", 7)
 
-	var changes []groups.Change
-	r.Must("POST", "/api/groups/reset-preview?group=g", groups.Reset{To: "earliest"}, &changes)
+	var shown groups.Preview
+	r.Must("POST", "/api/groups/reset-preview?group=g", groups.Reset{To: "earliest"}, &shown)
+	changes := shown.Changes
 	if len(changes) != 1 || changes[0].Lag != 15 {
 		t.Errorf("the preview is %s", r.Body)
 	}

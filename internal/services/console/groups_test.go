@@ -142,8 +142,9 @@ func TestAResetAppliesItsPreviewAndThePreviewChangesNothing(t *testing.T) {
 		{"shift", -1, 4, ""}, {"shift", -9, 2, "below-log-start"}, {"time", sixth, 6, ""}, {"time", 2 * sixth, 10, "no-later-record"},
 	} {
 		r.check(r.admin.AlterConsumerGroupOffsets(t.Context(), "g", client.Offsets{first: client.At(5)}))
-		var changes []groups.Change
-		r.Must("POST", preview, groups.Reset{To: c.to, Value: &c.value}, &changes)
+		var shown groups.Preview
+		r.Must("POST", preview, groups.Reset{To: c.to, Value: &c.value}, &shown)
+		changes := shown.Changes
 		if len(changes) != 1 || *changes[0].Offset != c.want || string(changes[0].Adjusted) != c.adjusted || committed() != 5 {
 			t.Errorf("%+v: %s", c, r.Body)
 		}
@@ -280,7 +281,7 @@ func BenchmarkThousandGroups(b *testing.B) {
 	}
 	var list groups.List
 	r.Must("GET", "/api/groups", nil, &list)
-	if list.Total != 1000 || list.States["Empty"] != 0 || list.Warning != "" {
-		b.Errorf("%d groups in the states %v; %s", list.Total, list.States, list.Warning)
+	if list.Total != 1000 || list.States["Empty"] != 0 || len(list.Unknown) > 0 {
+		b.Errorf("%d groups in the states %v; %s", list.Total, list.States, list.Unknown)
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/protocol/adminconn"
+	"barnabas/internal/services/console/backend"
 	"barnabas/internal/services/console/reassignments"
 	"barnabas/internal/testnode"
 )
@@ -45,7 +46,8 @@ func TestAThrottledMoveShowsProgressAndIsCancelledWithItsThrottle(t *testing.T) 
 	r.refuses(400, "at least one broker", "POST", path, with(from, nil))
 	r.refuses(400, "throttle", "POST", path, reassignments.Start{Moves: p.Moves, Rate: 5})
 
-	var s reassignments.Status
+	var s, idle reassignments.Status
+	r.Must("GET", path, nil, &idle)
 	throttled := func() bool {
 		r.Must("GET", path, nil, &s)
 		return slices.ContainsFunc(s.Brokers, func(b reassignments.Broker) bool { return b.Removable })
@@ -57,13 +59,23 @@ func TestAThrottledMoveShowsProgressAndIsCancelledWithItsThrottle(t *testing.T) 
 	}
 	r.refuses(409, "already ended", "POST", path+"/cancel", reassignments.Cancel{Topic: "t", Partition: 1})
 	r.refuses(409, "already ended", "POST", path+"/cancel", reassignments.Cancel{Topic: "other"})
-	r.Must("POST", path+"/cancel", reassignments.Cancel{Topic: "t"}, nil)
+	if s.Throttle != 2073 || s.Rows[0].Obstacle != "" {
+		t.Errorf("%s", r.Body)
+	}
+	r.expectWithBasis(412, idle.Bases.Start, "POST", path, reassignments.Start{Moves: p.Moves, Rate: 50 << 20})
+	r.expectWithBasis(412, idle.Bases.Release, "DELETE", path+"/throttles", nil)
+	r.expectWithBasis(412, idle.Bases.CancelAll, "POST", path+"/cancel", reassignments.Cancel{All: true, Seen: idle.Moves})
+	r.expectWithBasis(412, "other", "POST", path+"/cancel", reassignments.Cancel{Topic: "t"})
+	// A move that has ended since the page showed it does not stop the cancellation of the others.
+	seen := append(slices.Clone(s.Moves), "~ended")
+	r.expectWithBasis(200, backend.BasisOf(seen), "POST", path+"/cancel", reassignments.Cancel{All: true, Seen: seen})
 	r.Until("the end of the throttle", func() bool { return !throttled() && s.Total == 0 })
 	r.refuses(409, "already ended", "POST", path+"/cancel", reassignments.Cancel{All: true})
 
 	both := slices.Concat(to, from)
 	r.Until("the previous replicas", func() bool { return r.Do("POST", path, with(from, both), nil) < 300 })
 	r.Until("a second replica", func() bool { return !throttled() && s.Total == 0 && s.Unpreferred == 1 })
+	r.expectWithBasis(412, idle.Bases.Elect, "POST", path+"/elect", nil)
 	r.Must("POST", path+"/elect", nil, nil)
 	r.Until("the election", func() bool { return cluster.Leader("t", 0) == int(to[0]) })
 }

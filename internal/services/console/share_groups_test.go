@@ -21,7 +21,7 @@ func (r rig) listedGroup(topic string, lag int64) groups.Row {
 	var list groups.List
 	r.Until("the group in the list", func() bool {
 		r.Must("GET", "/api/groups?topic="+topic, nil, &list)
-		return list.Total == 1 && ptr.Equal(list.Rows[0].Lag, &lag) && list.Warning == ""
+		return list.Total == 1 && ptr.Equal(list.Rows[0].Lag, &lag) && len(list.Unknown) == 0
 	})
 	return list.Rows[0]
 }
@@ -98,8 +98,9 @@ func TestAShareGroupShowsTheRecordThatComesBackAndIsReset(t *testing.T) {
 		t.Errorf("the share state is not decoded: %s", body)
 	}
 
-	var changes []groups.Change
-	r.Must("POST", "/api/groups/reset-preview"+query, groups.Reset{To: "shift", Value: new(int64(-3))}, &changes)
+	var shown groups.Preview
+	r.Must("POST", "/api/groups/reset-preview"+query, groups.Reset{To: "shift", Value: new(int64(-3))}, &shown)
+	changes := shown.Changes
 	r.refuses(409, "Stop its consumers", "PUT", "/api/groups/offsets"+query, changes)
 	r.refuses(409, "Stop its consumers", "DELETE", "/api/groups/offsets"+query+"&topic=t", nil)
 	r.refuses(409, "Stop its consumers", "DELETE", "/api/groups"+query, nil)

@@ -75,8 +75,9 @@ func TestAStreamsGroupShowsItsMissingTopicsTasksAndLag(t *testing.T) {
 		t.Errorf("%s", r.Body)
 	}
 
-	var changes []groups.Change
-	r.Must("POST", "/api/groups/reset-preview"+query, groups.Reset{To: "earliest"}, &changes)
+	var shown groups.Preview
+	r.Must("POST", "/api/groups/reset-preview"+query, groups.Reset{To: "earliest"}, &shown)
+	changes := shown.Changes
 	r.refuses(409, "Stop its consumers", "PUT", "/api/groups/offsets"+query, changes)
 	r.refuses(409, "subscribes", "DELETE", "/api/groups/offsets"+query+"&topic=input", nil)
 	request.MemberEpoch = -1

@@ -1,53 +1,54 @@
 import { RotateCcw, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import {
-  api,
   Badge,
   Button,
   Card,
   Chart,
   type Column,
-  Confirm,
   Empty,
   formatCount,
-  formatDuration,
   href,
+  known,
   Link,
   Loaded,
-  navigate,
-  Notice,
+  Missing,
   Page,
   plural,
   Progress,
   SearchBox,
-  SelectField,
   Stat,
   Stats,
   Table,
   Tabs,
   UNKNOWN,
+  Unknown,
   useGet,
   useParams,
   useSearch,
 } from '../ui';
-import { type Group, isShare, keyOf, type Member, type Partition, protocolOf, stateTone, type Why } from './model';
+import { DeleteGroupDialog, DeleteOffsetsDialog, topicsWithOffsets } from './DeleteDialogs';
+import { Findings } from './Findings';
+import { type Group, isShare, keyOf, Lag, type Member, type Partition, protocolOf, stateTone, type Why } from './model';
 import { Rebalances } from './Rebalances';
 import { ResetDialog } from './ResetDialog';
 import { shareColumns, ShareFindings } from './shares';
 
 export function GroupPage() {
   const { id = '', tab = 'partitions' } = useParams();
-  const [dialog, setDialog] = useState<'reset' | 'delete'>();
+  const [dialog, setDialog] = useState<'reset' | 'delete' | 'forget'>();
   const query = useGet<Group>('/api/groups/describe', { group: id }, { every: 2200 });
   const why = useGet<Why>('/api/groups/why', { group: id }, { every: tab === 'rebalances' || isShare(query.data) ? 2200 : 10_000 });
+  // A dialog stays open if a refresh fails. Its basis protects the change.
   const group = query.data;
+  const report = known(why);
   const close = () => setDialog(undefined);
   return (
     <Page
       title={id || '(empty id)'}
       crumbs={[{ label: 'Consumer groups', to: '/groups' }]}
       actions={
-        group && (
+        known(query) && (
           <>
             <Button icon={RotateCcw} onClick={() => setDialog('reset')}>
               Reset offsets
@@ -63,14 +64,17 @@ export function GroupPage() {
         {(g) => (
           <>
             <Stats>
-              <Stat label="State" value={g.state} tone={stateTone(g.state)} />
-              <Stat label="Lag" value={formatCount(g.lag)} hint={`in ${plural(g.partitionCount, 'partition')}`} />
-              <Stat label="Members" value={formatCount(g.members.length)} />
+              <Stat label="State" value={g.state} tone={toneOf(g)} />
+              <Stat label="Lag" value={<Lag of={g} />} hint={`in ${plural(g.partitionCount, 'partition')}`} />
+              <Stat label="Members" value={g.coordinator < 0 ? <Unknown /> : formatCount(g.members.length)} />
               <Stat label="Protocol" value={protocolOf(g)} hint={g.assignor && `${g.assignor} assignor`} />
               <Stat label="Coordinator" value={g.coordinator < 0 ? UNKNOWN : `Broker ${g.coordinator}`} />
             </Stats>
-            <Findings group={g} stuck={why.data?.stuck ?? []} />
-            {isShare(g) && why.data && <ShareFindings why={why.data} />}
+            <Findings group={g} stuck={report?.stuck} />
+            {why.error && tab !== 'rebalances' && (
+              <Missing from={{ unknown: [{ what: 'the coordinator’s report', reason: why.error.message }] }} />
+            )}
+            {isShare(g) && report && <ShareFindings why={report} />}
             {g.history.times.length > 0 && (
               <Card title="Lag over time" actions={<span className="muted">Sampled while a groups page is open</span>}>
                 <Chart
@@ -94,60 +98,25 @@ export function GroupPage() {
             ) : tab === 'rebalances' ? (
               <Loaded query={why}>{(w) => <Rebalances why={w} />}</Loaded>
             ) : (
-              <Partitions group={g} why={why.data} />
+              <Partitions group={g} why={report} onForget={() => setDialog('forget')} />
             )}
           </>
         )}
       </Loaded>
       {dialog === 'reset' && group && <ResetDialog group={group} onClose={close} />}
-      {dialog === 'delete' && (
-        <Confirm
-          title="Delete group"
-          confirm="Delete"
-          typed={id}
-          done="The group was deleted."
-          onClose={close}
-          onConfirm={async () => {
-            await api('DELETE', '/api/groups', { params: { group: id } });
-            navigate('/groups');
-          }}
-        >
-          {isShare(group)
-            ? 'The group’s start offsets, acknowledgements and delivery counts are deleted. A consumer that uses this id again starts where the group’s share.auto.offset.reset says.'
-            : 'The group’s committed offsets are deleted. A consumer that uses this id again starts where its auto.offset.reset says.'}
-          {group?.type === 'Streams' && ' The application’s internal topics and local state remain.'}
-        </Confirm>
-      )}
+      {dialog === 'delete' && group && <DeleteGroupDialog group={group} onClose={close} />}
+      {dialog === 'forget' && group && <DeleteOffsetsDialog group={group} onClose={close} />}
     </Page>
   );
 }
 
-function Findings({ group, stuck }: { group: Group; stuck: Why['stuck'] }) {
-  const [first] = stuck;
-  return (
-    <>
-      {first && group.members.length > 0 && !group.findings.some((f) => f.tone === 'bad') && (
-        <Notice tone="bad" title={`${plural(stuck.length, 'partition is', 'partitions are')} stuck`}>
-          The group has members and unread records, but its offset of {first.topic}-{first.partition} has not moved for{' '}
-          {formatDuration(first.stillSeconds * 1000)}. Check the member that owns it.
-        </Notice>
-      )}
-      {group.findings.map((f) => (
-        <Notice key={f.title} tone={f.tone} title={f.title}>
-          {f.text}
-        </Notice>
-      ))}
-    </>
-  );
-}
+const toneOf = (g: Group) => (g.findings.some((f) => f.tone !== 'info') ? 'warn' : stateTone(g));
 
-function Partitions({ group, why }: { group: Group; why?: Why }) {
+function Partitions({ group, why, onForget }: { group: Group; why?: Why; onForget: () => void }) {
   const [q, setQ] = useSearch('q');
-  const [forgetting, setForgetting] = useState<string>();
   const stuckKeys = new Set(why?.stuck.map(keyOf));
   const owner = (p: Partition) => group.members[p.member];
   const most = Math.max(0, ...group.partitions.map((p) => p.lag ?? 0));
-  const withOffsets = [...new Set(group.partitions.filter((p) => p.committed !== null).map((p) => p.topic))];
   const ownerColumns: Column<Partition>[] = [
     {
       header: 'Member',
@@ -173,7 +142,7 @@ function Partitions({ group, why }: { group: Group; why?: Why }) {
       actions={
         <>
           <SearchBox label="Search topics" value={q} onChange={setQ} />
-          <Button writes disabled={withOffsets.length === 0} onClick={() => setForgetting(withOffsets[0])}>
+          <Button writes disabled={topicsWithOffsets(group).length === 0} onClick={onForget}>
             Delete offsets
           </Button>
         </>
@@ -188,12 +157,17 @@ function Partitions({ group, why }: { group: Group; why?: Why }) {
           { header: 'Partition', right: true, width: 100, sort: (p) => p.partition, cell: (p) => p.partition },
           ...(isShare(group) ? shareColumns(why) : ownerColumns),
           { header: 'Log end offset', right: true, sort: (p) => p.end ?? -1, cell: (p) => formatCount(p.end) },
-          { header: 'Lag', right: true, sort: (p) => p.lag ?? -1, cell: (p) => formatCount(p.lag) },
+          {
+            header: 'Lag',
+            right: true,
+            sort: (p) => (p.lagUnknown ? Number.MAX_VALUE : (p.lag ?? -1)),
+            cell: (p) => (p.lagUnknown ? <Unknown /> : formatCount(p.lag)),
+          },
           {
             header: 'Relative lag',
             optional: true,
             width: 150,
-            cell: (p) => <Progress label={`Lag of ${p.topic}-${p.partition}`} value={p.lag ?? 0} max={most} />,
+            cell: (p) => p.lag !== null && <Progress label={`Lag of ${p.topic}-${p.partition}`} value={p.lag} max={most} />,
           },
         ]}
         empty={
@@ -206,23 +180,6 @@ function Partitions({ group, why }: { group: Group; why?: Why }) {
           )
         }
       />
-      {forgetting !== undefined && (
-        <Confirm
-          title="Delete offsets"
-          confirm="Delete"
-          done="The offsets were deleted."
-          onClose={() => setForgetting(undefined)}
-          onConfirm={() => api('DELETE', '/api/groups/offsets', { params: { group: group.id, topic: forgetting } })}
-        >
-          <SelectField
-            label="Topic"
-            value={forgetting}
-            onChange={setForgetting}
-            options={withOffsets}
-            hint={`The group forgets its position in this topic. ${isShare(group) ? 'It must have no members.' : 'No member may subscribe to it.'}`}
-          />
-        </Confirm>
-      )}
     </Card>
   );
 }
@@ -276,7 +233,12 @@ function Tasks({ member: { tasks } }: { member: Member }) {
 }
 
 const tasksColumn: Column<Member> = { header: 'Tasks', cell: (m) => <Tasks member={m} /> };
-const lagColumn: Column<Member> = { header: 'Lag', right: true, sort: (m) => m.lag, cell: (m) => formatCount(m.lag) };
+const lagColumn: Column<Member> = {
+  header: 'Lag',
+  right: true,
+  sort: (m) => (m.lagIncomplete ? Number.MAX_VALUE : m.lag),
+  cell: (m) => <Lag of={{ ...m, minLag: m.lag }} />,
+};
 
 const Members = ({ group }: { group: Group }) => (
   <Table
@@ -302,11 +264,15 @@ const Members = ({ group }: { group: Group }) => (
       ...(isShare(group) ? [] : [lagColumn]),
     ]}
     empty={
-      <Empty title="No members">
-        {isShare(group)
-          ? 'Start a share consumer with this group.id.'
-          : 'Start a consumer with this group.id. The group keeps its offsets until they expire.'}
-      </Empty>
+      group.coordinator < 0 ? (
+        <Empty title="The members are unknown" />
+      ) : (
+        <Empty title="No members">
+          {isShare(group)
+            ? 'Start a share consumer with this group.id.'
+            : 'Start a consumer with this group.id. The group keeps its offsets until they expire.'}
+        </Empty>
+      )
     }
   />
 );

@@ -1,11 +1,13 @@
 import { X } from 'lucide-react';
 import {
+  AtLeast,
   Badge,
   Button,
   Checkbox,
   Empty,
   formatCount,
   href,
+  known,
   Link,
   Loaded,
   Notice,
@@ -17,20 +19,19 @@ import {
   Stats,
   Table,
   Toolbar,
-  UNKNOWN,
+  Unknown,
   useGet,
   usePaging,
   useSearch,
 } from '../ui';
-import { protocolOf, State, StuckGap } from './model';
+import { Lag, type LagBound, protocolOf, stateTone, StuckGap } from './model';
 
-interface Row {
+interface Row extends LagBound {
   id: string;
   type: string;
   protocol: string;
   state: string;
   members: number | null;
-  lag: number | null;
   stuck: boolean;
   topics: string[];
   topicCount: number;
@@ -41,23 +42,25 @@ interface List extends Paged<Row> {
   stuck: number;
   lag: number;
   pageOnly: boolean;
-  warning: string;
+  groupsMissing: boolean;
+  lagIncomplete: boolean;
   stuckGap: string;
 }
 
 const REBALANCING = ['PreparingRebalance', 'CompletingRebalance', 'Assigning', 'Reconciling'];
 const STATES = ['Stable', 'Empty', ...REBALANCING, 'NotReady'];
 
-function Figures({ list: { states, stuck, lag, pageOnly } }: { list: List }) {
+function Figures({ list: { states, stuck, lag, pageOnly, groupsMissing, lagIncomplete } }: { list: List }) {
   const count = (names: string[]) => names.reduce((sum, name) => sum + (states[name] ?? 0), 0);
   const rebalancing = count(REBALANCING);
+  const figure = (n: number, incomplete: boolean) => <AtLeast incomplete={incomplete}>{formatCount(n)}</AtLeast>;
   return (
     <Stats>
-      <Stat label="Groups" value={formatCount(count(Object.keys(states)))} />
-      <Stat label="Stable" value={formatCount(count(['Stable']))} />
-      <Stat label="Rebalancing" value={formatCount(rebalancing)} tone={rebalancing > 0 ? 'warn' : undefined} />
-      <Stat label="Stuck" value={pageOnly ? UNKNOWN : formatCount(stuck)} tone={stuck > 0 ? 'bad' : undefined} />
-      <Stat label="Total lag" value={pageOnly ? UNKNOWN : formatCount(lag)} />
+      <Stat label="Groups" value={figure(count(Object.keys(states)), groupsMissing)} />
+      <Stat label="Stable" value={figure(count(['Stable']), groupsMissing)} />
+      <Stat label="Rebalancing" value={figure(rebalancing, groupsMissing)} tone={rebalancing > 0 ? 'warn' : undefined} />
+      <Stat label="Stuck" value={pageOnly ? <Unknown /> : figure(stuck, lagIncomplete)} tone={stuck > 0 ? 'bad' : undefined} />
+      <Stat label="Total lag" value={pageOnly ? <Unknown /> : figure(lag, lagIncomplete)} />
     </Stats>
   );
 }
@@ -81,9 +84,10 @@ export function GroupsPage() {
   const [stuck, setStuck] = useSearch('stuck');
   const paging = usePaging();
   const query = useGet<List>('/api/groups', { ...paging.params, q, state, topic, stuck: stuck === 'true' }, { every: 3000, keep: true });
+  const current = known(query);
   return (
     <Page title="Consumer groups">
-      {query.data && <Figures list={query.data} />}
+      {current && <Figures list={current} />}
       <Toolbar>
         <SearchBox label="Search groups and topics" value={q} onChange={setQ} />
         <SelectField label="State" value={state} onChange={setState} options={[{ value: '', label: 'All' }, ...STATES]} />
@@ -97,11 +101,6 @@ export function GroupsPage() {
       <Loaded query={query}>
         {(list) => (
           <>
-            {list.warning && (
-              <Notice tone="warn" title="Some groups or figures are missing">
-                {list.warning}
-              </Notice>
-            )}
             {list.pageOnly && (
               <Notice>
                 The cluster has so many groups that members, topics and lag are read only for this page, and cannot be sorted or searched.
@@ -120,7 +119,8 @@ export function GroupsPage() {
                   sortKey: 'state',
                   cell: (g) => (
                     <span className="nowrap">
-                      <State state={g.state} />
+                      <Badge tone={stateTone(g)}>{g.state || 'Unknown'}</Badge>
+                      {g.uncommitted > 0 && g.lag === null && <Badge tone="warn">No commits</Badge>}
                       {g.stuck && <Badge tone="bad">Stuck</Badge>}
                     </span>
                   ),
@@ -128,10 +128,12 @@ export function GroupsPage() {
                 { header: 'Protocol', sortKey: 'type', cell: protocolOf },
                 { header: 'Topics', cell: (g) => <Topics row={g} /> },
                 { header: 'Members', sortKey: list.pageOnly ? undefined : 'members', right: true, cell: (g) => formatCount(g.members) },
-                { header: 'Lag', sortKey: list.pageOnly ? undefined : 'lag', right: true, cell: (g) => formatCount(g.lag) },
+                { header: 'Lag', sortKey: list.pageOnly ? undefined : 'lag', right: true, cell: (g) => <Lag of={g} /> },
               ]}
               empty={
-                q || state || topic || stuck ? (
+                list.unknown ? (
+                  <Empty title="No group is known">Some could not be read.</Empty>
+                ) : q || state || topic || stuck ? (
                   <Empty title="No group matches">Change the search or the filters.</Empty>
                 ) : (
                   <Empty title="No consumer groups">

@@ -1,7 +1,7 @@
 import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import { api, Badge, formatCount, formatTime, FormDialog, Loaded, Notice, plural, Row, SelectField, Table, TextField } from '../ui';
-import { type Group, isShare } from './model';
+import { type Group, hasMembers, isShare, useSettled } from './model';
 
 interface Change {
   topic: string;
@@ -9,6 +9,8 @@ interface Change {
   offset: number;
   committed: number | null;
   lag: number;
+  skipped: number;
+  repeated: number;
   adjusted: string;
 }
 
@@ -29,7 +31,7 @@ const ADJUSTMENTS: Record<string, string> = {
 /** Stands for a topic that the group has no offsets of. No topic has this name. */
 const OTHER = '?';
 
-/** The offsets that are applied are exactly those of the preview. */
+/** The offsets that are applied are exactly those of the preview, and only if the group is still where that began. */
 export function ResetDialog({ group, onClose }: { group: Group; onClose: () => void }) {
   const [choice, setChoice] = useState(group.topics.length > 0 ? '' : OTHER);
   const [otherTopic, setOtherTopic] = useState('');
@@ -45,14 +47,17 @@ export function ResetDialog({ group, onClose }: { group: Group; onClose: () => v
   const complete = !badPartitions && Number.isSafeInteger(value) && (choice !== OTHER || topic !== '');
   const body = { topic, partitions: numbers.map(Number), to, value };
   const params = { group: group.id };
+  const [seen] = useSettled(group, hasMembers);
+  const [reloads, setReloads] = useState(0);
   const preview = useQuery({
-    queryKey: ['reset-preview', params, body],
-    queryFn: ({ signal }) => api<Change[]>('POST', '/api/groups/reset-preview', { params, body, signal }),
+    // It is computed again once the consumers have stopped, and otherwise only when the user asks.
+    queryKey: ['reset-preview', params, body, hasMembers(seen), reloads],
+    staleTime: 'static',
+    queryFn: ({ signal }) => api<{ changes: Change[]; basis: string }>('POST', '/api/groups/reset-preview', { params, body, signal }),
     enabled: complete,
     gcTime: 0,
-    refetchOnWindowFocus: false,
   });
-  const active = group.members.length > 0;
+  const active = hasMembers(group);
   return (
     <FormDialog
       wide
@@ -62,7 +67,8 @@ export function ResetDialog({ group, onClose }: { group: Group; onClose: () => v
       done="The offsets were reset."
       onClose={onClose}
       disabled={active || !complete || !preview.isSuccess}
-      onSubmit={() => api('PUT', '/api/groups/offsets', { params, body: preview.data })}
+      onConflict={() => setReloads(reloads + 1)}
+      onSubmit={() => api('PUT', '/api/groups/offsets', { params, body: preview.data?.changes, basis: preview.data?.basis })}
     >
       {active && (
         <Notice tone="warn" title={`The group has ${plural(group.members.length, 'member')}`}>
@@ -80,7 +86,7 @@ export function ResetDialog({ group, onClose }: { group: Group; onClose: () => v
           label="Topic"
           value={choice}
           onChange={setChoice}
-          options={[{ value: '', label: 'All topics of the group' }, ...group.topics, { value: OTHER, label: 'Another topic' }]}
+          options={[{ value: '', label: 'All partitions with an offset' }, ...group.topics, { value: OTHER, label: 'Another topic' }]}
         />
         {choice === OTHER && <TextField label="Topic name" value={otherTopic} onChange={setOtherTopic} />}
         {choice !== '' && (
@@ -98,7 +104,7 @@ export function ResetDialog({ group, onClose }: { group: Group; onClose: () => v
         {to === 'shift' && <TextField label="Records" type="number" value={number} onChange={setNumber} hint="Negative goes back." />}
       </Row>
       {complete ? (
-        <Loaded query={preview}>{(changes) => <Preview changes={changes} />}</Loaded>
+        <Loaded query={preview}>{({ changes }) => <Preview changes={changes} />}</Loaded>
       ) : (
         <p className="muted">Fill in the fields to see a preview.</p>
       )}
@@ -107,12 +113,14 @@ export function ResetDialog({ group, onClose }: { group: Group; onClose: () => v
 }
 
 function Preview({ changes }: { changes: Change[] }) {
-  const distance = (c: Change) => c.offset - (c.committed ?? c.offset);
-  const sum = (sign: number) => changes.reduce((total, c) => total + Math.max(0, sign * distance(c)), 0);
+  const sum = (key: 'skipped' | 'repeated') => changes.reduce((total, c) => total + c[key], 0);
+  const uncommitted = changes.filter((c) => c.committed === null).length;
   return (
     <>
       <p role="status">
-        The group reads <strong>{plural(sum(-1), 'record')}</strong> again and skips <strong>{plural(sum(1), 'record')}</strong>.
+        The group reads <strong>{plural(sum('repeated'), 'record')}</strong> again and skips{' '}
+        <strong>{plural(sum('skipped'), 'record')}</strong>.
+        {uncommitted > 0 && ` It has no offset in ${plural(uncommitted, 'partition')}, where all records count as unread.`}
       </p>
       <Table
         label="Preview"

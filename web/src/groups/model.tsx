@@ -1,4 +1,5 @@
-import { Badge, type Tone } from '../ui';
+import { useState } from 'react';
+import { AtLeast, formatCount, type Incomplete, type Tone, Unknown } from '../ui';
 
 export interface Member {
   id: string;
@@ -7,6 +8,7 @@ export interface Member {
   host: string;
   assignment: Record<string, number[]>;
   lag: number;
+  lagIncomplete: boolean;
   revoking: number;
   /** Only in a streams group. */
   tasks?: { process: string; active: string[]; standby: string[]; warmup: string[] };
@@ -22,11 +24,28 @@ export interface Partition {
   /** An index into the members, or -1. */
   member: number;
   leaderless: boolean;
+  /** lag is null although the partition may hold unread records. */
+  lagUnknown: boolean;
+  /** The group has read up to an open transaction. */
+  blocked: boolean;
   /** How many members of a share group are assigned the partition. */
   consumers?: number;
 }
 
-export interface Group {
+export interface LagBound {
+  lag: number | null;
+  minLag: number;
+  lagIncomplete: boolean;
+  /** Assigned partitions that may hold records and have no committed offset. */
+  uncommitted: number;
+}
+
+export interface Blocker {
+  topic: string;
+  transactionalId: string;
+}
+
+export interface Group extends LagBound, Incomplete {
   id: string;
   type: string;
   protocol: string;
@@ -34,13 +53,14 @@ export interface Group {
   assignor: string;
   epoch: number;
   coordinator: number;
-  lag: number | null;
   members: Member[];
   partitions: Partition[];
   partitionCount: number;
   topics: string[];
   history: { times: number[]; lag: (number | null)[] };
-  findings: { tone: Tone; title: string; text: string }[];
+  findings: { tone: Tone; title: string; text: string; blocker?: Blocker }[];
+  basis: string;
+  topicBases: Record<string, string>;
 }
 
 export interface Rebalance {
@@ -76,11 +96,30 @@ export interface Why {
 
 export const isShare = (group?: { type: string }) => group?.type === 'Share';
 
+export const hasMembers = (group: Group) => group.members.length > 0;
+
+/**
+ * The group as a dialog first showed it at rest, and a function that loads the current one. Offsets move by themselves
+ * while they are in use, so until then it follows the page: the user can stop the consumers with the dialog open.
+ */
+export function useSettled(group: Group, inUse: (group: Group) => boolean) {
+  const [seen, setSeen] = useState(group);
+  if (seen !== group && inUse(seen)) setSeen(group);
+  return [seen, () => setSeen(group)] as const;
+}
+
+export function Lag({ of: { lag, minLag, lagIncomplete } }: { of: Omit<LagBound, 'uncommitted'> }) {
+  if (!lagIncomplete) return formatCount(lag);
+  return minLag > 0 ? <AtLeast incomplete>{formatCount(minLag)}</AtLeast> : <Unknown />;
+}
+
 export const keyOf = (p: { topic: string; partition: number }) => `${p.topic}/${p.partition}`;
 
-export const stateTone = (state: string): Tone => (state === 'Stable' ? 'ok' : ['Empty', 'Dead', ''].includes(state) ? 'neutral' : 'warn');
-
-export const State = ({ state }: { state: string }) => <Badge tone={stateTone(state)}>{state || 'Unknown'}</Badge>;
+/** A stable group is green only if its progress is known. */
+export function stateTone({ state, lagIncomplete }: { state: string; lagIncomplete: boolean }): Tone {
+  if (state === 'Stable') return lagIncomplete ? 'neutral' : 'ok';
+  return ['Empty', 'Dead', ''].includes(state) ? 'neutral' : 'warn';
+}
 
 /** The value of group.protocol, with the kind of application if it is not a consumer. */
 export const protocolOf = ({ type, protocol }: { type: string; protocol: string }) =>

@@ -2,11 +2,15 @@ import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import {
   api,
+  AtLeast,
   Checkbox,
   type Column,
+  ErrorNotice,
   formatBytes,
   formatCount,
   FormDialog,
+  type Incomplete,
+  known,
   Loaded,
   Notice,
   type Paged,
@@ -17,7 +21,9 @@ import {
   TextField,
   useGet,
 } from '../ui';
+import { nameOf, type Status } from './model';
 import { Replicas } from './Replicas';
+import { useThrottle } from './throttle';
 
 interface Move {
   topic: string;
@@ -39,7 +45,7 @@ interface BrokerChange {
   after: Load;
 }
 
-interface Plan {
+interface Plan extends Incomplete {
   moves: Move[];
   total: number;
   brokers: BrokerChange[];
@@ -51,8 +57,6 @@ const GOALS = [
   { value: 'topic', label: 'Edit a topic’s replicas' },
 ];
 
-const MIB = 1 << 20;
-
 const without = (ids: number[], excluded: number[]) => ids.filter((id) => !excluded.includes(id));
 
 /** Returns the broker ids in a text, or none if it is not a list of different ids. */
@@ -62,20 +66,18 @@ function parseReplicas(text: string) {
   return words.every((word) => /^\d{1,9}$/.test(word)) && new Set(ids).size === ids.length ? ids : [];
 }
 
-export function PlanDialog({ topic: linked, brokers, onClose }: { topic: string; brokers: number[]; onClose: () => void }) {
+export function PlanDialog({ topic: linked, status, onClose }: { topic: string; status: Status; onClose: () => void }) {
   const [goal, setGoal] = useState(linked ? 'topic' : 'even');
   const [topic, setTopic] = useState(linked);
   const [drained, setDrained] = useState('');
   const [ignoreRacks, setIgnoreRacks] = useState(false);
-  const [throttle, setThrottle] = useState('50');
+  const throttle = useThrottle(status);
+  const brokers = status.brokers.map((b) => b.id);
   const [edits, setEdits] = useState<Record<string, string>>({});
 
   // A plan reads the whole cluster, so it is not requested for a name that is half typed.
-  const topics = useGet<Paged<{ name: string }>>(
-    '/api/topics',
-    { q: topic, internal: true },
-    { enabled: goal === 'topic', keep: true },
-  ).data?.rows.map((t) => t.name);
+  const names = useGet<Paged<{ name: string }>>('/api/topics', { q: topic, internal: true }, { enabled: goal === 'topic', keep: true });
+  const topics = known(names)?.rows.map((t) => t.name);
   const complete = goal === 'even' || (goal === 'drain' ? /^\d{1,9}$/.test(drained) : topics?.includes(topic) === true);
   const body = goal === 'topic' ? { topic } : { ignoreRacks, drain: goal === 'drain' ? [Number(drained)] : [] };
   const query = useQuery({
@@ -86,8 +88,7 @@ export function PlanDialog({ topic: linked, brokers, onClose }: { topic: string;
     refetchOnWindowFocus: false,
   });
 
-  const keyOf = (m: Move) => `${m.topic}-${m.partition}`;
-  const textOf = (m: Move) => edits[keyOf(m)] ?? m.from.join(', ');
+  const textOf = (m: Move) => edits[nameOf(m)] ?? m.from.join(', ');
   const rows = (complete && query.isSuccess ? query.data.moves : []).map((m) =>
     goal === 'topic' ? { ...m, to: parseReplicas(textOf(m)) } : m,
   );
@@ -99,10 +100,10 @@ export function PlanDialog({ topic: linked, brokers, onClose }: { topic: string;
     width: 170,
     cell: (m) => (
       <input
-        aria-label={`New replicas of ${keyOf(m)}`}
+        aria-label={`New replicas of ${nameOf(m)}`}
         aria-invalid={m.to.length === 0 || undefined}
         value={textOf(m)}
-        onChange={(event) => setEdits({ ...edits, [keyOf(m)]: event.target.value })}
+        onChange={(event) => setEdits({ ...edits, [nameOf(m)]: event.target.value })}
       />
     ),
   };
@@ -113,25 +114,21 @@ export function PlanDialog({ topic: linked, brokers, onClose }: { topic: string;
       submit="Start"
       danger={shrinking > 0}
       done="The reassignment has started."
-      disabled={!valid}
+      disabled={!valid || !throttle.valid}
+      onConflict={throttle.reload}
       onClose={onClose}
-      onSubmit={() => api('POST', '/api/reassignments', { body: { moves, rate: Math.round(Number(throttle) * MIB) } })}
+      onSubmit={() => api('POST', '/api/reassignments', { body: { moves, rate: throttle.rate }, basis: throttle.basis })}
     >
       <Row>
         <SelectField label="Goal" value={goal} onChange={setGoal} options={GOALS} />
         {goal === 'drain' && (
           <TextField label="Broker id" value={drained} onChange={setDrained} list={brokers.map(String)} hint="It may be down." />
         )}
-        {goal === 'topic' && <TextField label="Topic" value={topic} onChange={setTopic} list={topics ?? []} />}
-        <TextField
-          label="Throttle in MiB/s"
-          type="number"
-          placeholder="None"
-          value={throttle}
-          onChange={setThrottle}
-          hint="For each broker. Keep it above what producers write."
-        />
+        {goal === 'topic' && <TextField label="Topic" value={topic} onChange={setTopic} list={topics} />}
+        {throttle.field}
       </Row>
+      {throttle.warning}
+      {goal === 'topic' && <ErrorNotice error={names.error} retry={() => void names.refetch()} />}
       {goal !== 'topic' && <Checkbox label="Ignore racks" checked={ignoreRacks} onChange={setIgnoreRacks} />}
       {!complete ? (
         <p className="muted">Name {goal === 'topic' ? 'an existing topic' : 'a broker'} to see the plan.</p>
@@ -146,7 +143,12 @@ export function PlanDialog({ topic: linked, brokers, onClose }: { topic: string;
               )}
               <p role="status">
                 <strong>{plural(moves.length, 'partition changes', 'partitions change')}</strong>, with{' '}
-                <strong>{formatBytes(moves.reduce((sum, m) => sum + m.size * without(m.to, m.from).length, 0))}</strong> to copy.{' '}
+                <strong>
+                  <AtLeast incomplete={plan.unknown !== undefined}>
+                    {formatBytes(moves.reduce((sum, m) => sum + m.size * without(m.to, m.from).length, 0))}
+                  </AtLeast>
+                </strong>{' '}
+                to copy.{' '}
                 {goal === 'topic'
                   ? `The first replica is the preferred leader. The live brokers are ${brokers.join(', ')}.`
                   : moves.length === 0 && 'The replicas are already where this goal wants them.'}
@@ -161,9 +163,9 @@ export function PlanDialog({ topic: linked, brokers, onClose }: { topic: string;
                 <Table
                   label="Moves"
                   rows={rows}
-                  rowKey={keyOf}
+                  rowKey={nameOf}
                   columns={[
-                    { header: 'Partition', cell: keyOf },
+                    { header: 'Partition', cell: nameOf },
                     { header: 'Size', right: true, cell: (m) => formatBytes(m.size) },
                     { header: 'Replicas now', cell: (m) => m.from.join(', ') },
                     ...(goal === 'topic' ? [editor] : []),

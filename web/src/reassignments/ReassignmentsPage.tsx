@@ -1,67 +1,57 @@
 import { Ban, Plus } from 'lucide-react';
 import { useState } from 'react';
 import {
-  api,
+  Badge,
   Button,
-  Confirm,
   Empty,
-  ErrorNotice,
   formatBytes,
   formatCount,
   href,
+  known,
   Link,
   Loaded,
   Notice,
   Page,
-  type Paged,
   plural,
   Progress,
   Stat,
   Stats,
   Table,
   UNKNOWN,
-  useAction,
+  Unknown,
   useGet,
   usePaging,
   useSearch,
 } from '../ui';
+import { CancelAllDialog, CancelDialog, ElectDialog, ReleaseDialog } from './confirmations';
+import { nameOf, type Running, type Status } from './model';
 import { PlanDialog } from './PlanDialog';
 import { Replicas } from './Replicas';
 
-interface Running {
-  topic: string;
-  partition: number;
-  replicas: number[];
-  adding: number[];
-  removing: number[];
-  bytes: number;
-  copied: number;
-}
+const percent = ({ copied, bytes }: Status) => (bytes > 0 ? `${Math.floor((100 * copied) / bytes)}%` : UNKNOWN);
 
-interface Status extends Paged<Running> {
-  bytes: number;
-  copied: number;
-  brokers: { id: number; throttle: number; removable: boolean }[];
-  unpreferred: number;
-}
+const DIALOGS = { cancelAll: CancelAllDialog, release: ReleaseDialog, elect: ElectDialog };
 
-const percent = ({ copied, bytes }: { copied: number; bytes: number }) => (bytes > 0 ? `${Math.floor((100 * copied) / bytes)}%` : UNKNOWN);
+type Open = (dialog: keyof typeof DIALOGS) => void;
 
 export function ReassignmentsPage() {
   // A link with ?topic=NAME opens the plan for that topic.
   const [topic, setTopic] = useSearch('topic');
   const [planning, setPlanning] = useState(topic !== '');
-  const [cancelling, setCancelling] = useState<Running | 'all'>();
+  const [cancelling, setCancelling] = useState<Running>();
+  const [opened, setOpened] = useState<{ Dialog: typeof ElectDialog; seen: Status }>();
   const paging = usePaging();
   const query = useGet<Status>('/api/reassignments', paging.params, { every: 1000, keep: true });
+  const current = known(query);
+  const open: Open = (dialog) => setOpened(query.data && { Dialog: DIALOGS[dialog], seen: query.data });
   return (
     <Page
       title="Reassignments"
       actions={
-        query.data && (
+        current && (
           <>
-            {query.data.total > 0 && (
-              <Button kind="danger" icon={Ban} writes onClick={() => setCancelling('all')}>
+            {current.total > 0 && (
+              <Button kind="danger" icon={Ban} writes onClick={() => open('cancelAll')}>
                 Cancel all
               </Button>
             )}
@@ -76,7 +66,8 @@ export function ReassignmentsPage() {
         {(status) => (
           <>
             <Figures status={status} />
-            {status.total === 0 && <Leftovers status={status} />}
+            <Obstacles status={status} />
+            {status.total === 0 && <Leftovers status={status} open={open} />}
             <Table
               label="Running reassignments"
               rows={status.rows}
@@ -90,9 +81,13 @@ export function ReassignmentsPage() {
                 {
                   header: 'Progress',
                   width: '28%',
-                  cell: (r) => <Progress label={`Progress of ${r.topic}-${r.partition}`} value={r.copied} max={r.bytes} />,
+                  cell: (r) => <MoveProgress move={r} />,
                 },
-                { header: 'Copied', right: true, cell: (r) => `${formatBytes(r.copied)} of ${formatBytes(r.bytes)}` },
+                {
+                  header: 'Copied',
+                  right: true,
+                  cell: (r) => (r.sizesIncomplete ? <Unknown /> : `${formatBytes(r.copied)} of ${formatBytes(r.bytes)}`),
+                },
                 {
                   header: '',
                   right: true,
@@ -113,64 +108,63 @@ export function ReassignmentsPage() {
       {planning && query.data && (
         <PlanDialog
           topic={topic}
-          brokers={query.data.brokers.map((b) => b.id)}
+          status={query.data}
           onClose={() => {
             setPlanning(false);
             setTopic('');
           }}
         />
       )}
-      {cancelling && (
-        <Confirm
-          title={
-            cancelling === 'all' ? 'Cancel all reassignments' : `Cancel the reassignment of ${cancelling.topic}-${cancelling.partition}`
-          }
-          confirm="Stop moving"
-          done="The reassignment was cancelled."
-          onClose={() => setCancelling(undefined)}
-          onConfirm={() =>
-            api('POST', '/api/reassignments/cancel', {
-              body: cancelling === 'all' ? { all: true } : { topic: cancelling.topic, partition: cancelling.partition },
-            })
-          }
-        >
-          A partition that is still moving returns to its previous replicas, and the data copied for it is deleted. This includes
-          reassignments that other tools have started.
-        </Confirm>
-      )}
+      {cancelling && <CancelDialog move={cancelling} onClose={() => setCancelling(undefined)} />}
+      {opened && <opened.Dialog seen={opened.seen} onClose={() => setOpened(undefined)} />}
     </Page>
   );
 }
 
 function Figures({ status }: { status: Status }) {
-  const throttled = status.brokers.filter((b) => b.throttle > 0);
+  const throttled = status.brokers.filter((b) => b.throttle !== null && b.throttle > 0).length;
+  const unread = status.brokers.filter((b) => b.throttle === null).length;
   return (
     <Stats>
       <Stat label="Moving partitions" value={formatCount(status.total)} />
-      <Stat label="Progress" value={percent(status)} hint={status.total > 0 && 'of the partitions that still move'} />
-      <Stat label="Left to copy" value={formatBytes(status.bytes - status.copied)} />
+      <Stat
+        label="Progress"
+        value={status.sizesIncomplete ? <Unknown /> : percent(status)}
+        hint={status.total > 0 && 'of the partitions that still move'}
+      />
+      <Stat label="Left to copy" value={status.sizesIncomplete ? <Unknown /> : formatBytes(status.bytes - status.copied)} />
       <Stat
         label="Throttle"
-        value={throttled.length > 0 ? `${formatBytes(Math.min(...throttled.map((b) => b.throttle)))}/s` : 'None'}
-        hint={throttled.length > 0 && `on ${plural(throttled.length, 'broker')}`}
+        value={throttled > 0 ? `${formatBytes(status.throttle)}/s` : unread > 0 ? <Unknown /> : 'None'}
+        hint={throttled > 0 && `on ${unread > 0 ? 'at least ' : ''}${plural(throttled, 'broker')}`}
       />
     </Stats>
   );
 }
 
+const Obstacles = ({ status }: { status: Status }) =>
+  Object.entries(status.obstacles).map(([reason, count]) => (
+    <Notice key={reason} tone="bad" title={`${plural(count, 'move stands', 'moves stand')} still because ${reason}`}>
+      A move continues by itself once that is repaired. Otherwise, cancel it.
+    </Notice>
+  ));
+
+function MoveProgress({ move }: { move: Running }) {
+  if (move.obstacle) return <Badge tone="bad">Waits: {move.obstacle}</Badge>;
+  if (move.sizesIncomplete) return <Unknown />;
+  return <Progress label={`Progress of ${nameOf(move)}`} value={move.copied} max={move.bytes} />;
+}
+
 /** What remains to be done after the last reassignment has ended. */
-function Leftovers({ status }: { status: Status }) {
-  const release = useAction(() => api('DELETE', '/api/reassignments/throttles'), { done: 'The throttle was removed.' });
-  const elect = useAction(() => api('POST', '/api/reassignments/elect'), { done: 'The preferred leaders were elected.' });
+function Leftovers({ status, open }: { status: Status; open: Open }) {
   return (
     <>
-      <ErrorNotice error={release.error ?? elect.error} />
       {status.brokers.some((b) => b.removable) && (
         <Notice
           tone="warn"
           title="A throttle is still set"
           action={
-            <Button writes disabled={release.isPending} onClick={() => release.mutate()}>
+            <Button writes onClick={() => open('release')}>
               Remove throttle
             </Button>
           }
@@ -182,7 +176,7 @@ function Leftovers({ status }: { status: Status }) {
         <Notice
           title={`${plural(status.unpreferred, 'partition is', 'partitions are')} not led by the preferred replica`}
           action={
-            <Button writes disabled={elect.isPending} onClick={() => elect.mutate()}>
+            <Button writes onClick={() => open('elect')}>
               Elect preferred leaders
             </Button>
           }

@@ -10,6 +10,7 @@ import {
   formatDuration,
   formatTime,
   href,
+  known,
   Link,
   Loaded,
   Page,
@@ -33,6 +34,7 @@ export interface Transaction {
   startedMs: number;
   openMs: number;
   partitionCount: number;
+  basis: string;
   partitions?: { topic: string; partition: number; firstOffset: number | null; end: number | null }[];
 }
 
@@ -49,7 +51,7 @@ export function TransactionPage() {
       title={id}
       crumbs={[{ label: 'Transactions', to: '/transactions' }]}
       actions={
-        query.data?.state === 'Ongoing' && (
+        known(query)?.state === 'Ongoing' && (
           <Button icon={Ban} kind="danger" writes onClick={() => setAborting(query.data)}>
             Abort transaction
           </Button>
@@ -98,7 +100,7 @@ export function TransactionPage() {
           confirm="Abort"
           done="The transaction was aborted."
           onClose={() => setAborting(undefined)}
-          onConfirm={() => api('POST', '/api/transactions/abort', { body: { id, startedMs: aborting.startedMs } })}
+          onConfirm={() => api('POST', '/api/transactions/abort', { body: { id, startedMs: aborting.startedMs }, basis: aborting.basis })}
         >
           Consumers with read_committed never see the records of this transaction. The producer of <strong>{id}</strong> is fenced and has
           to be restarted.

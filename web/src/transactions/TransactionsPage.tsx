@@ -10,6 +10,7 @@ import {
   formatCount,
   formatDuration,
   href,
+  type Incomplete,
   Link,
   Loaded,
   Notice,
@@ -29,15 +30,21 @@ import {
 } from '../ui';
 import { toneOf, type Transaction } from './TransactionPage';
 
+function addressOf(params: Record<string, string>) {
+  const search = new URLSearchParams(Object.entries(params).filter(([, value]) => value !== ''));
+  return search.size > 0 ? `/transactions?${search}` : '/transactions';
+}
+
 export function TransactionsPage() {
   const [view] = useSearch('view', 'open');
+  const [topic] = useSearch('topic');
   return (
     <Page title="Transactions" subtitle="An open transaction holds back read_committed consumers and compaction in its partitions.">
       <Tabs
         current={view}
         tabs={[
-          { id: 'open', label: 'Open', to: '/transactions' },
-          { id: 'hanging', label: 'Hanging', to: '/transactions?view=hanging' },
+          { id: 'open', label: 'Open', to: addressOf({ topic }) },
+          { id: 'hanging', label: 'Hanging', to: addressOf({ view: 'hanging', topic }) },
         ]}
       />
       {view === 'hanging' ? <HangingSearch /> : <Open />}
@@ -48,12 +55,14 @@ export function TransactionsPage() {
 function Open() {
   const [q, setQ] = useSearch('q');
   const [all, setAll] = useSearch('all');
+  const [topic, setTopic] = useSearch('topic');
   const paging = usePaging();
-  const query = useGet<Paged<Transaction>>('/api/transactions', { ...paging.params, q, all }, { every: 2000, keep: true });
+  const query = useGet<Paged<Transaction>>('/api/transactions', { ...paging.params, q, topic, all }, { every: 2000, keep: true });
   return (
     <>
       <Toolbar>
         <SearchBox label="Search transactional ids" value={q} onChange={setQ} />
+        <TextField label="Topic" placeholder="All topics" value={topic} onChange={setTopic} />
         <Checkbox label="Show ids without an open transaction" checked={all === 'true'} onChange={(on) => setAll(on ? 'true' : '')} />
       </Toolbar>
       <Loaded query={query}>
@@ -74,9 +83,9 @@ function Open() {
               { header: 'Coordinator', right: true, cell: (t) => t.coordinator },
             ]}
             empty={
-              <Empty title={q ? 'No transactional id matches' : 'No open transactions'}>
-                If read_committed consumers are blocked all the same, search for a{' '}
-                <Link to="/transactions?view=hanging">hanging transaction</Link>.
+              <Empty title={list.unknown ? 'No transaction is known' : q || topic ? 'No transaction matches' : 'No open transactions'}>
+                Only ids that you may describe are listed. If read_committed consumers are blocked all the same, search for a{' '}
+                <Link to={addressOf({ view: 'hanging', topic })}>hanging transaction</Link>.
               </Empty>
             }
           />
@@ -103,7 +112,7 @@ function HangingSearch() {
   const query = useQuery({
     queryKey: ['hanging', topic, minutes],
     queryFn: ({ signal }) =>
-      api<{ rows: Hanging[]; searched: number; skipped: number }>('GET', '/api/transactions/hanging', {
+      api<Incomplete & { rows: Hanging[]; searched: number; unconfirmed: boolean }>('GET', '/api/transactions/hanging', {
         params: { topic, minutes },
         signal,
       }),
@@ -133,9 +142,9 @@ function HangingSearch() {
       <Loaded query={query}>
         {(found) => (
           <>
-            {found.skipped > 0 && (
-              <Notice tone="warn" title={`${plural(found.skipped, 'partition was', 'partitions were')} not searched`}>
-                They have no leader, or you may not read them.
+            {found.unconfirmed && (
+              <Notice tone="warn" title="These transactions may be live">
+                The console aborts one only if it can establish that no coordinator knows it.
               </Notice>
             )}
             <Table
@@ -152,14 +161,16 @@ function HangingSearch() {
                   header: '',
                   right: true,
                   cell: (h) => (
-                    <Button kind="danger" writes onClick={() => setAborting(h)}>
+                    <Button kind="danger" writes disabled={found.unconfirmed} onClick={() => setAborting(h)}>
                       Abort
                     </Button>
                   ),
                 },
               ]}
               empty={
-                <Empty title={`No hanging transactions in ${plural(found.searched, 'partition')}`}>
+                <Empty
+                  title={`No hanging transactions in ${plural(found.searched, 'partition')}${found.unknown ? ' that could be read' : ''}`}
+                >
                   A hanging transaction is open in a partition although no coordinator knows it, so it never times out. Lower the idle time
                   to find recent ones.
                 </Empty>
@@ -177,8 +188,7 @@ function HangingSearch() {
           onConfirm={() => api('POST', '/api/transactions/hanging/abort', { body: aborting })}
         >
           An abort marker is written to {aborting.topic}-{aborting.partition}. Consumers with read_committed never see the records of
-          producer {aborting.producerId} from offset {aborting.firstOffset} on. Go on only if you may describe all transactional ids: a live
-          transaction that you cannot see looks like a hanging one.
+          producer {aborting.producerId} from offset {aborting.firstOffset} on.
         </Confirm>
       )}
     </>

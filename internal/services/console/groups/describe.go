@@ -20,6 +20,8 @@ const maxPartitions = 10000
 
 // Group describes a group.
 type Group struct {
+	backend.Partial
+	LagBound
 	ID          string   `json:"id"`
 	Type        string   `json:"type"`
 	Protocol    string   `json:"protocol"`
@@ -35,8 +37,12 @@ type Group struct {
 	Topics         []string    `json:"topics"`
 	History        Series      `json:"history"`
 	Findings       []Finding   `json:"findings"`
+	// Basis is for the deletion of the group, and TopicBases for that of its offsets of a topic.
+	Basis      backend.Basis            `json:"basis"`
+	TopicBases map[string]backend.Basis `json:"topicBases"`
 
 	missingTopics []string // of a streams group's topology
+	blocker       *Blocker
 }
 
 // Member is a member of a group.
@@ -47,6 +53,8 @@ type Member struct {
 	Host       string             `json:"host"`
 	Assignment map[string][]int32 `json:"assignment"`
 	Lag        int64              `json:"lag"`
+	// LagIncomplete is set if Lag is a lower bound.
+	LagIncomplete bool `json:"lagIncomplete"`
 	// Revoking counts the partitions that the member still has to give up (consumer and streams groups).
 	Revoking int `json:"revoking"`
 	// Tasks is set in a streams group.
@@ -65,6 +73,10 @@ type Partition struct {
 	Lag        *int64 `json:"lag"`
 	Member     int    `json:"member"` // an index into Members, or -1
 	Leaderless bool   `json:"leaderless"`
+	// LagUnknown is set if Lag is null although the partition may hold unread records.
+	LagUnknown bool `json:"lagUnknown"`
+	// Blocked is set if the group has read up to an open transaction.
+	Blocked bool `json:"blocked"`
 	// Consumers counts the members of a share group that are assigned the partition.
 	Consumers int `json:"consumers,omitempty"`
 	// Problem says why the coordinator of a share group could not describe the partition.
@@ -119,10 +131,13 @@ func describe(r *backend.Request) (any, error) {
 		stuck = 0
 	}
 	g.History = h.series(g.ID)
+	g.blocker = findBlocker(r, g.Partitions)
 	g.Findings = findings(g, stuck)
 	g.PartitionCount = len(g.Partitions)
 	if g.PartitionCount > maxPartitions {
-		sorting.SortStableFunc(g.Partitions, func(a, b Partition) int { return cmp.Compare(ptr.Value(b.Lag), ptr.Value(a.Lag)) })
+		sorting.SortStableFunc(g.Partitions, func(a, b Partition) int {
+			return cmp.Or(compareFlags(b.LagUnknown, a.LagUnknown), cmp.Compare(ptr.Value(b.Lag), ptr.Value(a.Lag)))
+		})
 		g.Partitions = g.Partitions[:maxPartitions]
 	}
 	return g, nil
@@ -134,6 +149,7 @@ func (g *Group) addCommittedOffsets(r *backend.Request, d groupDescription, lead
 	if err != nil && !errors.Is(err, client.ErrUnknownGroup) {
 		return progress{}, false, err
 	}
+	g.setBases(committed)
 	g.Topics = topicsOf(committed, d.Members)
 	owners := map[client.TopicPartition]int{}
 	for p := range committed {
@@ -142,7 +158,9 @@ func (g *Group) addCommittedOffsets(r *backend.Request, d groupDescription, lead
 	g.Members = membersOf(d, owners)
 	partitions := adminops.SortedPartitions(owners)
 	starts, stable, ends := logBounds(r, adminops.WithLeader(partitions, leaders))
-	gaps := restoredGaps(r)
+	l := logs{leaders: leaders, starts: starts, ends: ends, gaps: restoredGaps(r)}
+	l.reportMissingEnds(&g.Partial, partitions)
+	g.LagBound = l.lagBound(committed, d.Members)
 	records := recordFinder{session: r.Session, leaders: leaders}
 	next := records.next(r.Context(), map[string]standing{g.ID: {committed: committed, members: len(d.Members) > 0}}, ends)[g.ID]
 	for _, p := range partitions {
@@ -150,16 +168,22 @@ func (g *Group) addCommittedOffsets(r *backend.Request, d groupDescription, lead
 			Start: backend.Optional(starts, p), LastStable: backend.Optional(stable, p), End: backend.Optional(ends, p), next: backend.Optional(next, p)}
 		if c, ok := committed[p]; ok {
 			row.Committed = &c.Offset
+			row.LagUnknown = l.lacksEnd(p)
 			if row.End != nil {
-				row.Lag = new(gaps.Count(p, c.Offset, *row.End))
+				row.Lag = new(l.gaps.Count(p, c.Offset, *row.End))
 			}
+		} else {
+			row.LagUnknown = l.mayHoldRecords(p)
 		}
+		row.Blocked = waitsForTransaction(row)
 		if row.Member >= 0 {
-			g.Members[row.Member].Lag += ptr.Value(row.Lag)
+			owner := &g.Members[row.Member]
+			owner.Lag += ptr.Value(row.Lag)
+			owner.LagIncomplete = owner.LagIncomplete || row.LagUnknown
 		}
 		g.Partitions = append(g.Partitions, row)
 	}
-	sum, known = progressOf(committed, ends, leaders, gaps)
+	sum, known = progressOf(committed, ends, leaders, l.gaps)
 	sum.active = owesProgress(d.Members, next, ends)
 	return sum, known, nil
 }

@@ -12,6 +12,9 @@
 //	share.go     the members, start offsets and lag of a share group
 //	streams.go   the members and tasks of a streams group
 //	findings.go  why a group makes no progress
+//	blocked.go   the transaction that a group waits for
+//	lag.go       what is known of a lag that cannot be read in full
+//	basis.go     the offsets that a change is based on
 //	history.go   lag over time
 //	unread.go    which part of a lag holds records
 //	stuck.go     the coordinators' reports of stuck partitions

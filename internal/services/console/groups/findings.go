@@ -15,6 +15,8 @@ type Finding struct {
 	Tone  string `json:"tone"` // "bad", "warn" or "info"
 	Title string `json:"title"`
 	Text  string `json:"text"`
+	// Blocker is set if the finding is about an open transaction.
+	Blocker *Blocker `json:"blocker,omitempty"`
 }
 
 // findings explains a group's state, the gravest first. stuck is how long it has been stuck.
@@ -31,14 +33,17 @@ func findings(g Group, stuck time.Duration) []Finding {
 			g.partitionsWhere(func(p Partition) bool { return p.Problem != "" }), g.Partitions[i].Problem)
 	}
 	if stuck > 0 {
-		add("bad", "The group is stuck", "It has members and unread records, but has committed nothing for at least %s. Check the members that own %s.",
-			stuck.Round(time.Second), g.partitionsWhere(hasRecords))
+		add("bad", "The group is stuck", "It has members and unread records, but has committed nothing for at least %s. %s", stuck.Round(time.Second), g.adviceIfStuck())
+	}
+	if names := g.partitionsWhere(lacksCommit); names != "" && g.Type != shareType {
+		all = append(all, g.uncommittedFinding(names))
 	}
 	if names := g.partitionsWhere(func(p Partition) bool { return below(p.Committed, p.Start) }); names != "" {
 		add("warn", "Unread records may have been deleted", "The committed offset is below the log start offset in %s. Consumers continue where auto.offset.reset says.", names)
 	}
 	if names := g.partitionsWhere(waitsForTransaction); names != "" {
-		add("warn", "An open transaction blocks reading", "A read_committed consumer cannot pass the open transaction in %s. If this lasts, look for it under Transactions.", names)
+		add("warn", "An open transaction blocks reading", "A read_committed consumer cannot pass the open transaction in %s.", names)
+		all[len(all)-1].Blocker = g.blocker
 	}
 	switch revoking := g.membersWhere(func(m Member) bool { return m.Revoking > 0 }); {
 	case revoking != "":
@@ -68,6 +73,26 @@ func findings(g Group, stuck time.Duration) []Finding {
 	}
 	return all
 }
+
+func (g Group) adviceIfStuck() string {
+	names := g.partitionsWhere(func(p Partition) bool { return hasRecords(p) && !waitsForTransaction(p) })
+	if names == "" && slices.ContainsFunc(g.Partitions, waitsForTransaction) {
+		return "It waits for an open transaction."
+	}
+	return "Check the members that own " + names + "."
+}
+
+// uncommittedFinding only informs if other partitions have an offset, because some clients commit
+// none for a partition until they get a record from it.
+func (g Group) uncommittedFinding(names string) Finding {
+	text := fmt.Sprintf("There is no committed offset for %s, so the lag is unknown. After a restart, consumers begin where auto.offset.reset says.", names)
+	if slices.ContainsFunc(g.Partitions, func(p Partition) bool { return p.Committed != nil }) {
+		return Finding{Tone: "info", Title: "Some partitions have no committed offset", Text: text}
+	}
+	return Finding{Tone: "warn", Title: "The group has never committed", Text: text + " Make them commit, unless they store their positions elsewhere."}
+}
+
+func lacksCommit(p Partition) bool { return p.Committed == nil && p.LagUnknown }
 
 func below(a, b *int64) bool { return a != nil && b != nil && *a < *b }
 

@@ -15,6 +15,7 @@ import (
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/clientkit/groupadmin"
 	"barnabas/internal/protocol/adminconn"
+	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/services/console/backend"
 )
 
@@ -31,6 +32,7 @@ const (
 
 // Row is a group in the list.
 type Row struct {
+	LagBound
 	ID         string   `json:"id"`
 	Type       string   `json:"type"`
 	Protocol   string   `json:"protocol"`
@@ -44,6 +46,7 @@ type Row struct {
 
 // List is a page of groups, with figures of all.
 type List struct {
+	backend.Partial
 	Rows   []Row          `json:"rows"`
 	Total  int            `json:"total"` // of those that match
 	States map[string]int `json:"states"`
@@ -51,8 +54,10 @@ type List struct {
 	Lag    int64          `json:"lag"`
 	// PageOnly is set if there are too many groups to know the members and the lag of all.
 	PageOnly bool `json:"pageOnly"`
-	// Warning says why groups or figures are missing.
-	Warning string `json:"warning"`
+	// GroupsMissing is set if some groups could not be listed. All figures are lower bounds then.
+	GroupsMissing bool `json:"groupsMissing"`
+	// LagIncomplete is set if Lag and Stuck are lower bounds.
+	LagIncomplete bool `json:"lagIncomplete"`
 	// StuckGap says why some groups count as stuck only once the session has watched them for a minute.
 	StuckGap string `json:"stuckGap"`
 }
@@ -60,15 +65,18 @@ type List struct {
 // snapshot holds all groups, sorted by id. It is shared by requests and immutable.
 type snapshot struct {
 	rows    []Row
-	warning error
+	missing backend.Partial
+	// groupsMissing is set if a broker has not listed its groups.
+	groupsMissing bool
 }
 
 // list takes the parameters q (part of an id or a topic), topic, state, stuck, sort, desc, offset and limit.
 func list(r *backend.Request) (any, error) {
-	leaders, err := leaders(r)
+	metadata, err := backend.Metadata(r)
 	if err != nil {
 		return nil, err
 	}
+	leaders := adminops.LeadersOf(metadata.Topics...)
 	gr := groupReader{admin: r.Admin, conn: r.Conn, leaders: leaders, history: backend.State[history](r.Session), reported: coordinatorsReport(r),
 		gaps: restoredGaps(r), records: recordFinder{session: r.Session, leaders: leaders}}
 	all, err := backend.Cached(r, "groups", listMaxAge, gr.snapshot)
@@ -76,13 +84,12 @@ func list(r *backend.Request) (any, error) {
 		return nil, err
 	}
 	out := List{States: map[string]int{}, PageOnly: len(all.rows) > maxDetailedGroups, StuckGap: gr.reported.gap}
+	out.Unknown = slices.Clone(all.missing.Unknown)
+	out.GroupsMissing = out.LacksCoordinators(metadata, kafka.ConsumerOffsetsTopic, "groups") || all.groupsMissing
+	out.LagIncomplete = out.GroupsMissing
 	var rows []Row
 	for _, row := range all.rows {
-		out.States[row.State]++
-		out.Lag += ptr.Value(row.Lag)
-		if row.Stuck {
-			out.Stuck++
-		}
+		out.count(row)
 		if row.matches(strings.ToLower(r.Query("q")), r.Query("topic"), r.Query("state")) && (row.Stuck || !r.Flag("stuck")) {
 			rows = append(rows, row)
 		}
@@ -98,15 +105,21 @@ func list(r *backend.Request) (any, error) {
 	out.Rows = page.Rows
 	out.Total = page.Total
 	if out.PageOnly {
-		all.warning = cmp.Or(all.warning, gr.fillDetails(r.Context(), out.Rows))
+		gr.fillDetails(r.Context(), out.Rows, &out.Partial)
 	}
 	for i, row := range out.Rows {
 		out.Rows[i].Topics = row.Topics[:min(len(row.Topics), maxListedTopics)]
 	}
-	if all.warning != nil {
-		out.Warning = all.warning.Error()
-	}
 	return out, nil
+}
+
+func (l *List) count(row Row) {
+	l.States[row.State]++
+	l.Lag += row.MinLag
+	l.LagIncomplete = l.LagIncomplete || row.LagIncomplete
+	if row.Stuck {
+		l.Stuck++
+	}
 }
 
 func (row Row) matches(text, topic, state string) bool {
@@ -125,7 +138,7 @@ func sortRows(rows []Row, key string) {
 		case "members":
 			return cmp.Compare(ptr.Value(a.Members), ptr.Value(b.Members))
 		case "lag":
-			return cmp.Compare(ptr.Value(a.Lag), ptr.Value(b.Lag))
+			return compareLags(a, b)
 		}
 		return 0
 	})
@@ -152,19 +165,22 @@ func (gr groupReader) snapshot(ctx context.Context) (snapshot, error) {
 		return snapshot{}, err
 	}
 	sorting.SortFunc(listed, func(a, b client.GroupListing) int { return cmp.Compare(a.GroupID, b.GroupID) })
-	all := snapshot{rows: make([]Row, len(listed)), warning: adminops.ErrorOtherThan(err)}
+	all := snapshot{rows: make([]Row, len(listed)), groupsMissing: err != nil}
+	if err != nil {
+		all.missing.Lacks("the groups of some brokers", adminops.ErrorOtherThan(err))
+	}
 	for i, g := range listed {
 		all.rows[i] = Row{ID: g.GroupID, Type: cmp.Or(g.Type, "Classic"), Protocol: g.Protocol, State: g.State, Topics: []string{}}
 	}
 	if len(listed) <= maxDetailedGroups {
-		all.warning = cmp.Or(all.warning, gr.fillDetails(ctx, all.rows))
+		gr.fillDetails(ctx, all.rows, &all.missing)
 	}
 	return all, nil
 }
 
 // fillDetails fills in the members, topics and lag of the rows. A failure for one group does not stop it:
-// it fills in what it can, and returns the first failure.
-func (gr groupReader) fillDetails(ctx context.Context, rows []Row) error {
+// it fills in what it can, and records the rest in missing.
+func (gr groupReader) fillDetails(ctx context.Context, rows []Row, missing *backend.Partial) {
 	var shares, others []*Row
 	for i := range rows {
 		row := &rows[i]
@@ -184,9 +200,11 @@ func (gr groupReader) fillDetails(ctx context.Context, rows []Row) error {
 	reading.Go(func() {
 		workers.Each(len(shares), maxParallel, func(i int) { failures[i] = gr.fillShareGroup(limited, shares[i]) })
 	})
-	err := gr.fillCommittingGroups(ctx, others)
+	gr.fillCommittingGroups(ctx, others, missing)
 	reading.Wait()
-	return cmp.Or(err, cmp.Or(failures...))
+	if err := cmp.Or(failures...); err != nil {
+		missing.Lacks("some share groups", err)
+	}
 }
 
 // unexpected returns the first failure that deserves a warning. A group may just have been deleted.
@@ -211,6 +229,8 @@ func (gr groupReader) fillShareGroup(ctx context.Context, row *Row) error {
 	}
 	offsets, err := groupadmin.DescribeShareOffsets(ctx, gr.conn, row.ID)
 	excludeGaps(ctx, gr.admin, gr.gaps, offsets)
+	row.LagBound = shareLagBound(offsets)
+	row.LagIncomplete = row.LagIncomplete || adminops.ErrorOtherThan(err, client.ErrUnknownGroup) != nil
 	row.Topics = topicsOf(groupadmin.StartOffsets(offsets), d.Members)
 	row.TopicCount = len(row.Topics)
 	if p, known := shareProgress(offsets); known {
@@ -253,7 +273,7 @@ func (gr groupReader) describeOccupied(ctx context.Context, rows []*Row) (map[st
 
 // fillCommittingGroups does the work of fillDetails for the groups that commit offsets, which are all but
 // share groups.
-func (gr groupReader) fillCommittingGroups(ctx context.Context, rows []*Row) error {
+func (gr groupReader) fillCommittingGroups(ctx context.Context, rows []*Row, missing *backend.Partial) {
 	var ids []string
 	for _, row := range rows {
 		ids = append(ids, row.ID)
@@ -265,21 +285,22 @@ func (gr groupReader) fillCommittingGroups(ctx context.Context, rows []*Row) err
 	var describing sync.WaitGroup
 	describing.Go(func() { described, describeErr = gr.describeOccupied(limited, rows) })
 	committed, err := gr.admin.ListOffsetsOfGroups(limited, ids...)
-	partitions := map[client.TopicPartition]bool{}
-	for _, offsets := range committed {
-		for p := range offsets {
-			partitions[p] = true
-		}
-	}
-	ends := availableOffsets(ctx, gr.admin, client.LatestOffset, adminops.WithLeader(adminops.SortedPartitions(partitions), gr.leaders))
 	describing.Wait()
+	if describeErr != nil {
+		missing.Lacks("the members of some groups", describeErr)
+	}
+	if err := unexpected(err); err != nil {
+		missing.Lacks("the offsets of some groups", err)
+	}
+	failed := adminops.ErrorOtherThan(err, client.ErrUnknownGroup) != nil
+	l := gr.readLogs(ctx, committed, described, missing)
 	occupied := map[string]standing{}
 	for id, d := range described {
 		if len(d.Members) > 0 {
 			occupied[id] = standing{committed: committed[id], members: true}
 		}
 	}
-	next := gr.records.next(ctx, occupied, ends)
+	next := gr.records.next(ctx, occupied, l.ends)
 	now := time.Now()
 	for _, row := range rows {
 		d, ok := described[row.ID]
@@ -289,14 +310,45 @@ func (gr groupReader) fillCommittingGroups(ctx context.Context, rows []*Row) err
 		}
 		row.Topics = topicsOf(committed[row.ID], d.Members)
 		row.TopicCount = len(row.Topics)
-		if p, known := progressOf(committed[row.ID], ends, gr.leaders, gr.gaps); known {
-			p.active = owesProgress(d.Members, next[row.ID], ends)
+		if _, read := committed[row.ID]; failed && !read {
+			row.LagIncomplete = true
+			continue
+		}
+		row.LagBound = l.lagBound(committed[row.ID], d.Members)
+		if p, known := progressOf(committed[row.ID], l.ends, gr.leaders, gr.gaps); known {
+			p.active = owesProgress(d.Members, next[row.ID], l.ends)
 			row.Stuck = gr.history.record(row.ID, now, p) > 0 && !gr.reported.clears(row.ID, row.State)
 			row.Lag = &p.lag
 		}
 		row.Stuck = row.Stuck || gr.reported.confirms(row.ID, d.Members, committed[row.ID])
 	}
-	return cmp.Or(unexpected(err), describeErr)
+}
+
+// readLogs reads the ends of the groups' partitions, and the starts of those that lack a committed offset.
+func (gr groupReader) readLogs(ctx context.Context, committed map[string]client.Offsets, described map[string]client.GroupDescription, missing *backend.Partial) logs {
+	all := map[client.TopicPartition]bool{}
+	uncommitted := map[client.TopicPartition]bool{}
+	for _, offsets := range committed {
+		for p := range offsets {
+			all[p] = true
+		}
+	}
+	for id, d := range described {
+		for _, p := range withoutCommit(committed[id], d.Members) {
+			all[p] = true
+			uncommitted[p] = true
+		}
+	}
+	l := logs{leaders: gr.leaders, gaps: gr.gaps}
+	var reading sync.WaitGroup
+	reading.Go(func() {
+		l.starts = availableOffsets(ctx, gr.admin, client.EarliestOffset, adminops.WithLeader(adminops.SortedPartitions(uncommitted), gr.leaders))
+	})
+	partitions := adminops.SortedPartitions(all)
+	l.ends = availableOffsets(ctx, gr.admin, client.LatestOffset, adminops.WithLeader(partitions, gr.leaders))
+	reading.Wait()
+	l.reportMissingEnds(missing, partitions)
+	return l
 }
 
 func topicsOf(committed client.Offsets, members []client.MemberDescription) []string {

@@ -1,6 +1,7 @@
 package groups
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -33,21 +34,31 @@ type Change struct {
 	Adjusted  adminops.Adjustment `json:"adjusted"`
 	// Lag is that of the group at Offset.
 	Lag int64 `json:"lag"`
+	// Skipped and Repeated count the offsets that the group passes over or reads again. Without a
+	// committed offset, the whole log is unread.
+	Skipped  int64 `json:"skipped"`
+	Repeated int64 `json:"repeated"`
+}
+
+// Preview holds the offsets that a reset leads to.
+type Preview struct {
+	Changes []Change      `json:"changes"`
+	Basis   backend.Basis `json:"basis"`
 }
 
 // maxValue is the largest integer that a browser represents exactly. It keeps a shift from overflowing.
 const maxValue = 1<<53 - 1
 
 func previewReset(r *backend.Request, reset Reset) (any, error) {
-	store, err := offsetStoreOf(r)
-	if err != nil {
-		return nil, err
-	}
-	committed, err := store.List(r.Context())
+	_, committed, err := currentOffsets(r)
 	if err != nil {
 		return nil, err
 	}
 	partitions, err := reset.selected(r, committed)
+	if err != nil {
+		return nil, err
+	}
+	basis, err := resetBasis(r, partitions, committed)
 	if err != nil {
 		return nil, err
 	}
@@ -56,17 +67,29 @@ func previewReset(r *backend.Request, reset Reset) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	ends, err := list(client.LatestOffset, partitions)
-	gaps := restoredGaps(r)
-	changes := make([]Change, len(offsets))
+	starts, startsErr := list(client.EarliestOffset, partitions)
+	ends, endsErr := list(client.LatestOffset, partitions)
+	l := logs{starts: starts, ends: ends, gaps: restoredGaps(r)}
+	preview := Preview{Changes: make([]Change, len(offsets)), Basis: basis}
 	for i, n := range offsets {
-		changes[i] = Change{Topic: n.Partition.Topic, Partition: n.Partition.Partition, Offset: &n.Offset, End: ends[n.Partition], Adjusted: n.Adjusted}
-		changes[i].Lag = gaps.Count(n.Partition, n.Offset, ends[n.Partition])
-		if c, ok := committed[n.Partition]; ok {
-			changes[i].Committed = unlessNegative(c.Offset)
-		}
+		preview.Changes[i] = l.changeOf(n, committed)
 	}
-	return changes, err
+	return preview, cmp.Or(startsErr, endsErr)
+}
+
+func (l logs) changeOf(n adminops.NewOffset, committed client.Offsets) Change {
+	p := n.Partition
+	change := Change{Topic: p.Topic, Partition: p.Partition, Offset: &n.Offset, End: l.ends[p], Adjusted: n.Adjusted, Lag: l.gaps.Count(p, n.Offset, l.ends[p])}
+	if c, ok := committed[p]; ok {
+		change.Committed = unlessNegative(c.Offset)
+	}
+	firstUnread := min(max(ptr.Value(change.Committed), l.starts[p]), l.ends[p])
+	if n.Offset > firstUnread {
+		change.Skipped = l.gaps.Count(p, firstUnread, n.Offset)
+	} else {
+		change.Repeated = l.gaps.Count(p, n.Offset, firstUnread)
+	}
+	return change
 }
 
 // selected returns the partitions of a reset, sorted. All of them exist and have a leader.
@@ -119,8 +142,15 @@ func setOffsets(r *backend.Request, changes []Change) (any, error) {
 		}
 		offsets[client.TopicPartition{Topic: c.Topic, Partition: c.Partition}] = *c.Offset
 	}
-	store, err := offsetStoreOf(r)
+	store, committed, err := currentOffsets(r)
 	if err != nil {
+		return nil, err
+	}
+	basis, err := resetBasis(r, adminops.SortedPartitions(offsets), committed)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.Require(basis, "The group's position"); err != nil {
 		return nil, err
 	}
 	err = store.Alter(r.Context(), offsets)

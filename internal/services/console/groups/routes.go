@@ -22,7 +22,7 @@ func Routes() []backend.Route {
 			Params: []httpd.Param{group}},
 		{Method: "GET", Path: "/api/groups/why", Summary: "List a group's recent rebalances", Response: Why{}, Handle: ofGroup(why),
 			Params: []httpd.Param{group}},
-		{Method: "POST", Path: "/api/groups/reset-preview", Summary: "Compute new offsets", Safe: true, Body: Reset{}, Response: []Change{}, Handle: ofGroup(backend.WithBody(previewReset)),
+		{Method: "POST", Path: "/api/groups/reset-preview", Summary: "Compute new offsets", Safe: true, Body: Reset{}, Response: Preview{}, Handle: ofGroup(backend.WithBody(previewReset)),
 			Params: []httpd.Param{group}},
 		{Method: "PUT", Path: "/api/groups/offsets", Summary: "Set the offsets of a group without members", Change: "SetOffsets", Body: []Change{}, Handle: ofGroup(backend.WithBody(setOffsets)),
 			Params: []httpd.Param{group}},
@@ -44,7 +44,14 @@ func ofGroup(handle func(*backend.Request) (any, error)) func(*backend.Request) 
 
 func deleteGroup(r *backend.Request) (any, error) {
 	group := r.Query("group")
-	err := r.Admin.DeleteConsumerGroups(r.Context(), group)
+	_, committed, err := currentOffsets(r)
+	if err != nil && !errors.Is(err, client.ErrUnsupportedVersion) {
+		return nil, err
+	}
+	if err := r.Require(backend.BasisOf(byTopic(committed)), "The group"); err != nil {
+		return nil, err
+	}
+	err = r.Admin.DeleteConsumerGroups(r.Context(), group)
 	if errors.Is(err, client.ErrGroupNotEmpty) {
 		return nil, httpd.Errorf(409, "The group has members. Stop its consumers, then delete it.")
 	} else if err == nil {
@@ -54,12 +61,11 @@ func deleteGroup(r *backend.Request) (any, error) {
 }
 
 func deleteOffsets(r *backend.Request) (any, error) {
-	store, err := offsetStoreOf(r)
+	store, committed, err := currentOffsets(r)
 	if err != nil {
 		return nil, err
 	}
-	committed, err := store.List(r.Context())
-	if err != nil {
+	if err := r.Require(backend.BasisOf(byTopic(committed)[r.Query("topic")]), "The group's position in the topic"); err != nil {
 		return nil, err
 	}
 	var partitions []client.TopicPartition

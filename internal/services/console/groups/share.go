@@ -24,12 +24,18 @@ func (g *Group) addShareOffsets(r *backend.Request, d groupDescription, leaders 
 	if err != nil && !errors.Is(err, client.ErrUnsupportedVersion) {
 		return progress{}, false, err
 	}
+	g.setBases(groupadmin.StartOffsets(offsets))
 	excludeGaps(r.Context(), r.Admin, restoredGaps(r), offsets)
+	g.LagBound = shareLagBound(offsets)
+	if err != nil {
+		g.LagIncomplete = true
+		g.Lacks("the start offsets", err)
+	}
 	g.Topics = topicsOf(groupadmin.StartOffsets(offsets), d.Members)
 	g.Members = membersOf(d, map[client.TopicPartition]int{})
 	rows := map[client.TopicPartition]Partition{}
 	for _, o := range offsets {
-		row := Partition{Committed: unlessNegative(o.StartOffset), Lag: unlessNegative(o.Lag)}
+		row := Partition{Committed: unlessNegative(o.StartOffset), Lag: unlessNegative(o.Lag), LagUnknown: lacksShareLag(o)}
 		if o.Err != nil {
 			row.Problem = o.Err.Error()
 		}
@@ -44,6 +50,7 @@ func (g *Group) addShareOffsets(r *backend.Request, d groupDescription, leaders 
 	}
 	partitions := adminops.SortedPartitions(rows)
 	ends := availableOffsets(r.Context(), r.Admin, client.LatestOffset, adminops.WithLeader(partitions, leaders))
+	logs{leaders: leaders, ends: ends}.reportMissingEnds(&g.Partial, partitions)
 	for _, p := range partitions {
 		row := rows[p]
 		row.Topic = p.Topic
@@ -63,7 +70,7 @@ func (g *Group) addShareOffsets(r *backend.Request, d groupDescription, leaders 
 func shareProgress(offsets []groupadmin.ShareOffset) (sum progress, known bool) {
 	for _, o := range offsets {
 		switch {
-		case o.Err != nil, o.StartOffset >= 0 && o.Lag < 0:
+		case lacksShareLag(o):
 			return progress{}, false
 		case o.StartOffset >= 0:
 			sum.lag += o.Lag

@@ -1,7 +1,7 @@
 // Package reassignments serves the console's page about moving replicas.
 //
 // Plans and throttles are those of "barnabas cluster rebalance", so that command can finish or
-// cancel what the console has started. The console keeps no state of its own.
+// cancel what the console has started. A session remembers only the previous order of the replicas that it moves.
 package reassignments
 
 import (
@@ -60,6 +60,7 @@ type Move struct {
 
 // Plan holds the first moves of Total, and the effect of all on the brokers.
 type Plan struct {
+	backend.Partial
 	Moves   []Move         `json:"moves"`
 	Total   int            `json:"total"`
 	Brokers []BrokerChange `json:"brokers"`
@@ -81,6 +82,11 @@ func propose(r *backend.Request, goal Goal) (any, error) {
 		return nil, err
 	}
 	out := Plan{Moves: []Move{}, Brokers: []BrokerChange{}}
+	for _, id := range state.LiveIDs() {
+		if err := state.Broker(id).DirsErr; err != nil {
+			out.Lacks(fmt.Sprintf("the sizes of the replicas on broker %d", id), err)
+		}
+	}
 	if goal.Topic != "" {
 		for _, p := range state.Partitions {
 			if p.Topic == goal.Topic {
@@ -119,7 +125,7 @@ func start(r *backend.Request, body Start) (any, error) {
 		return nil, httpd.Errorf(400, "A request moves 1 to %d partitions.", maxMoves)
 	}
 	if body.Rate != 0 && (body.Rate < balance.MinRate || body.Rate > balance.MaxRate) {
-		return nil, httpd.Errorf(400, "A throttle is from %d to %d bytes per second.", balance.MinRate, int64(balance.MaxRate))
+		return nil, httpd.Errorf(400, "A throttle must be from 1,000 bytes to 1 PiB per second. For no throttle, use 0.")
 	}
 	moves := make([]plan.Move, len(body.Moves))
 	for i, m := range body.Moves {
@@ -128,14 +134,25 @@ func start(r *backend.Request, body Start) (any, error) {
 		}
 		moves[i] = plan.Move{Topic: m.Topic, Number: m.Partition, Replicas: m.From, Target: m.To}
 	}
+	// The rate is that of the brokers, so it also applies to the moves of others.
+	throttle, err := currentThrottle(r)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.Require(backend.BasisOf(throttle), "The throttle"); err != nil {
+		return nil, err
+	}
 	run := runner(r)
 	run.Rate = body.Rate
-	err := run.Submit(r.Context(), moves)
+	err = run.Submit(r.Context(), moves)
 	if stale, ok := errors.AsType[*balance.StaleMoveError](err); ok {
 		return nil, httpd.Errorf(409, "Nothing was started, because of %v.", stale)
 	}
 	if risk, ok := errors.AsType[*balance.Risk](err); ok {
 		return nil, refuse("started", risk)
+	}
+	if err == nil {
+		backend.State[startedMoves](r.Session).remember(body.Moves)
 	}
 	return nil, err
 }
@@ -148,48 +165,18 @@ func refuse(verb string, risk *balance.Risk) error {
 	return httpd.Errorf(409, "Nothing was %s, because of partition %v. To go ahead anyway, use barnabas reassign-partitions.", verb, risk)
 }
 
-// Cancel names one partition, or with All every running reassignment.
-type Cancel struct {
-	Topic     string `json:"topic"`
-	Partition int32  `json:"partition"`
-	All       bool   `json:"all"`
-}
-
-func cancel(r *backend.Request, body Cancel) (any, error) {
+func elect(r *backend.Request) (any, error) {
 	running, err := r.Admin.ListPartitionReassignments(r.Context())
 	if err != nil {
 		return nil, err
 	}
-	var partitions []client.TopicPartition
-	for p := range running {
-		if body.All || p == (client.TopicPartition{Topic: body.Topic, Partition: body.Partition}) {
-			partitions = append(partitions, p)
-		}
-	}
-	if len(partitions) == 0 {
-		return nil, httpd.Errorf(409, "The reassignment has already ended.")
-	}
-	risks, err := balance.CheckRedundancy(r.Context(), r.Admin, balance.Cancellations(running, partitions))
+	metadata, err := r.MetadataOf(r.Context(), nil)
 	if err != nil {
 		return nil, err
 	}
-	if len(risks) > 0 {
-		return nil, refuse("cancelled", &risks[0])
-	}
-	if err := adminops.ErrorOtherThan(r.Admin.CancelPartitionReassignments(r.Context(), partitions...), kerr.NoReassignmentInProgress); err != nil {
+	if err := r.Require(backend.BasisOf(neededElections(metadata, running)), "The list of partitions that need an election"); err != nil {
 		return nil, err
 	}
-	// A user who may not change configurations has still cancelled. The page shows what stays.
-	err = adminops.ErrorOtherThan(runner(r).Release(r.Context()), client.ErrClusterAuthorization, client.ErrTopicAuthorization)
-	if err != nil {
-		return nil, fmt.Errorf("the reassignment was cancelled, but its throttle was not removed: %w", err)
-	}
-	return nil, nil
-}
-
-func release(r *backend.Request) (any, error) { return nil, runner(r).Release(r.Context()) }
-
-func elect(r *backend.Request) (any, error) {
-	_, err := r.Admin.ElectAllLeaders(r.Context(), client.PreferredElection)
+	_, err = r.Admin.ElectAllLeaders(r.Context(), client.PreferredElection)
 	return nil, adminops.ErrorOtherThan(err, kerr.PreferredLeaderNotAvailable)
 }

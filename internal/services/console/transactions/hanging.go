@@ -1,13 +1,15 @@
 package transactions
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
 	"barnabas/client"
-	"barnabas/internal/clientkit/adminops"
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/console/backend"
 )
@@ -20,6 +22,8 @@ const (
 	defaultIdleMinutes = 15
 )
 
+var errNoLeader = errors.New("there is no leader")
+
 // Hanging is a transaction that is open in a partition and that no coordinator knows.
 type Hanging struct {
 	Topic       string `json:"topic" openapi:"required"`
@@ -31,10 +35,13 @@ type Hanging struct {
 
 // Search is the result of a search for hanging transactions.
 type Search struct {
+	backend.Partial
 	Rows     []Hanging `json:"rows"`
 	Searched int       `json:"searched"` // partitions
 	// Skipped counts partitions that have no leader or that the user may not read.
 	Skipped int `json:"skipped"`
+	// Unconfirmed is set if the rows may be live transactions. They cannot be aborted then, and Partial says why.
+	Unconfirmed bool `json:"unconfirmed"`
 }
 
 // findHanging takes the parameters topic and minutes, the least time since the producer's last record.
@@ -57,11 +64,22 @@ func findHanging(r *backend.Request) (any, error) {
 	if _, ofPartitions := errors.AsType[*client.ResourceError](err); err != nil && !ofPartitions {
 		return nil, err
 	}
-	hanging, err := adminops.UnknownToCoordinators(r.Context(), r.Admin, slices.DeleteFunc(producers, func(p client.ProducerState) bool {
+	cause := cmp.Or(cmp.Or(failed...), errNoLeader)
+	open, err := findSuspects(r, slices.DeleteFunc(producers, func(p client.ProducerState) bool {
 		return p.TransactionStart < 0 || time.Since(p.LastTimestamp).Minutes() < float64(minutes)
 	}))
 	found := Search{Rows: []Hanging{}, Searched: len(partitions) - len(failed), Skipped: leaderless + len(failed)}
-	for _, p := range hanging[:min(len(hanging), maxHanging)] {
+	if found.Skipped > 0 {
+		found.Lacks("the producers of "+phrase.Counted(found.Skipped, "partition"), cause)
+	}
+	if open.doubt != nil && len(open.producers) > 0 {
+		found.Unconfirmed = true
+		found.Lacks("all that the coordinators know", open.doubt)
+	}
+	if len(open.producers) > maxHanging {
+		found.Lacks(fmt.Sprintf("more than %d of %d transactions", maxHanging, len(open.producers)), errors.New("that is the limit of one search"))
+	}
+	for _, p := range open.producers[:min(len(open.producers), maxHanging)] {
 		found.Rows = append(found.Rows, Hanging{
 			Topic:       p.Topic,
 			Partition:   p.Partition,
@@ -107,14 +125,17 @@ func abortHanging(r *backend.Request, h Hanging) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	hanging, err := adminops.UnknownToCoordinators(r.Context(), r.Admin, slices.DeleteFunc(producers, func(p client.ProducerState) bool {
+	open, err := findSuspects(r, slices.DeleteFunc(producers, func(p client.ProducerState) bool {
 		return p.ProducerID != h.ProducerID || p.TransactionStart != h.FirstOffset || p.TransactionStart < 0
 	}))
 	if err != nil {
 		return nil, err
 	}
-	if len(hanging) == 0 {
+	if len(open.producers) == 0 {
 		return nil, httpd.Errorf(409, "The transaction does not hang: it has ended, or its coordinator knows it. Nothing was written.")
 	}
-	return nil, r.Admin.AbortTransaction(r.Context(), hanging[0])
+	if open.doubt != nil {
+		return nil, httpd.Errorf(409, "The transaction may be live, so nothing was written. %v", backend.HTTPError(open.doubt))
+	}
+	return nil, r.Admin.AbortTransaction(r.Context(), open.producers[0])
 }

@@ -4,6 +4,8 @@ package transactions
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -11,9 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/httpd"
+	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/services/console/backend"
 )
 
@@ -29,7 +33,8 @@ const (
 func Routes() []backend.Route {
 	return []backend.Route{
 		{Method: "GET", Path: "/api/transactions", Summary: "List open transactions, or with all=true all transactional ids", Response: backend.Paged[Transaction]{}, Handle: list,
-			Params: backend.PageParams(httpd.Param{Name: "q", Type: "string"}, httpd.Param{Name: "all", Type: "boolean"})},
+			Params: backend.PageParams(httpd.Param{Name: "q", Type: "string"}, httpd.Param{Name: "topic", Type: "string", Description: "Only the open transactions that include this topic."},
+				httpd.Param{Name: "all", Type: "boolean"})},
 		{Method: "GET", Path: "/api/transactions/describe", Summary: "Describe the transactional id in the parameter id", Response: Transaction{}, Handle: describe,
 			Params: []httpd.Param{{Name: "id", Type: "string", Required: true}}},
 		{Method: "POST", Path: "/api/transactions/abort", Summary: "Abort a transaction and fence its producer", Change: "AbortTransaction", Body: Abort{}, Handle: backend.WithBody(abort)},
@@ -41,6 +46,7 @@ func Routes() []backend.Route {
 
 // Transaction is the state of a transactional id.
 type Transaction struct {
+	backend.Partial
 	ID             string `json:"id"`
 	State          string `json:"state"`
 	ProducerID     int64  `json:"producerId"`
@@ -52,6 +58,10 @@ type Transaction struct {
 	PartitionCount int    `json:"partitionCount"`
 	// Partitions is left out of a list.
 	Partitions []Partition `json:"partitions,omitempty"`
+	// Basis identifies the transaction among those of its id.
+	Basis backend.Basis `json:"basis"`
+
+	topics []string
 }
 
 // Partition is a partition in a transaction. The offsets are null if the transaction has no record
@@ -70,6 +80,10 @@ func openStates() []string {
 func transactionOf(d client.TransactionDescription) Transaction {
 	t := Transaction{ID: d.TransactionalID, State: d.State, ProducerID: d.ProducerID, ProducerEpoch: d.ProducerEpoch,
 		Coordinator: d.Coordinator, TimeoutMs: d.Timeout.Milliseconds(), PartitionCount: len(d.Partitions)}
+	t.Basis = backend.BasisOf([]any{d.ProducerID, d.ProducerEpoch, d.State, d.Started.UnixMilli()})
+	for _, p := range d.Partitions {
+		t.topics = append(t.topics, p.Topic)
+	}
 	if !d.Started.IsZero() && slices.Contains(openStates(), d.State) {
 		t.StartedMs = d.Started.UnixMilli()
 		t.OpenMs = max(0, time.Since(d.Started).Milliseconds())
@@ -77,15 +91,49 @@ func transactionOf(d client.TransactionDescription) Transaction {
 	return t
 }
 
-// list takes the parameters q (part of an id), all, offset and limit. The oldest comes first.
+// list takes the parameters q (part of an id), topic, all, offset and limit. The oldest comes first.
 func list(r *backend.Request) (any, error) {
-	var filter client.TransactionFilter
-	if !r.Flag("all") {
-		filter.States = openStates()
-	}
-	listed, err := r.Admin.ListTransactions(r.Context(), filter)
+	var missing backend.Partial
+	ids, err := listIDs(r, &missing)
 	if err != nil {
 		return nil, err
+	}
+	topic := r.Query("topic")
+	if len(ids) > maxSorted && topic == "" {
+		page, err := backend.Page(r, ids)
+		if err != nil {
+			return nil, err
+		}
+		rows := describeAll(r, page.Rows, &missing)
+		return backend.Paged[Transaction]{Partial: missing, Rows: rows, Total: page.Total}, nil
+	}
+	if len(ids) > maxSorted {
+		missing.Lacks(fmt.Sprintf("the topics of %d transactions", len(ids)-maxSorted), errors.New("there are too many; search for a part of the id"))
+		ids = ids[:maxSorted]
+	}
+	rows := slices.DeleteFunc(describeAll(r, ids, &missing), func(t Transaction) bool { return topic != "" && !slices.Contains(t.topics, topic) })
+	sorting.SortStableFunc(rows, func(a, b Transaction) int { return cmp.Compare(uint64(a.StartedMs-1), uint64(b.StartedMs-1)) }) // 0 last
+	page, err := backend.Page(r, rows)
+	page.Partial = missing
+	return page, err
+}
+
+// listIDs returns the ids that match the request, sorted. Only an open transaction has topics.
+func listIDs(r *backend.Request, missing *backend.Partial) ([]string, error) {
+	var filter client.TransactionFilter
+	if !r.Flag("all") || r.Query("topic") != "" {
+		filter.States = openStates()
+	}
+	metadata, err := backend.Metadata(r)
+	if err != nil {
+		return nil, err
+	}
+	missing.LacksCoordinators(metadata, kafka.TransactionStateTopic, "transactions")
+	listed, err := r.Admin.ListTransactions(r.Context(), filter)
+	if err != nil && len(listed) == 0 {
+		return nil, err
+	} else if err != nil {
+		missing.Lacks("the transactions of some brokers", err)
 	}
 	ids := []string{}
 	for _, l := range listed {
@@ -94,23 +142,10 @@ func list(r *backend.Request) (any, error) {
 		}
 	}
 	sorting.Sort(ids)
-	if len(ids) > maxSorted {
-		page, err := backend.Page(r, ids)
-		if err != nil {
-			return nil, err
-		}
-		rows, err := describeAll(r, page.Rows)
-		return backend.Paged[Transaction]{Rows: rows, Total: page.Total}, err
-	}
-	rows, err := describeAll(r, ids)
-	if err != nil {
-		return nil, err
-	}
-	sorting.SortStableFunc(rows, func(a, b Transaction) int { return cmp.Compare(uint64(a.StartedMs-1), uint64(b.StartedMs-1)) }) // 0 last
-	return backend.Page(r, rows)
+	return ids, nil
 }
 
-func describeAll(r *backend.Request, ids []string) ([]Transaction, error) {
+func describeAll(r *backend.Request, ids []string, missing *backend.Partial) []Transaction {
 	described, err := r.Admin.DescribeTransactions(r.Context(), ids...)
 	rows := []Transaction{}
 	for _, id := range ids {
@@ -118,7 +153,10 @@ func describeAll(r *backend.Request, ids []string) ([]Transaction, error) {
 			rows = append(rows, transactionOf(d))
 		}
 	}
-	return rows, adminops.ErrorOtherThan(err, kerr.TransactionalIDNotFound)
+	if err := adminops.ErrorOtherThan(err, kerr.TransactionalIDNotFound); err != nil {
+		missing.Lacks(phrase.Counted(len(ids)-len(rows), "transaction"), err)
+	}
+	return rows
 }
 
 func describeOne(r *backend.Request, id string) (client.TransactionDescription, error) {
@@ -134,18 +172,23 @@ func describe(r *backend.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Partitions that fail are shown without offsets.
+	t := transactionOf(d)
 	ctx, cancel := context.WithTimeout(r.Context(), leaderTimeout)
 	defer cancel()
-	producers, _ := r.Admin.DescribeProducers(ctx, d.Partitions...)
-	ends, _ := r.Admin.ListOffsets(ctx, client.LatestOffset, d.Partitions...)
+	producers, err := r.Admin.DescribeProducers(ctx, d.Partitions...)
+	if err != nil {
+		t.Lacks("the first offset in some partitions", adminops.ErrorOtherThan(err))
+	}
+	ends, err := r.Admin.ListOffsets(ctx, client.LatestOffset, d.Partitions...)
+	if err != nil {
+		t.Lacks("the end of some partitions", adminops.ErrorOtherThan(err))
+	}
 	firsts := map[client.TopicPartition]*int64{}
 	for _, p := range producers {
 		if p.ProducerID == d.ProducerID && p.TransactionStart >= 0 {
 			firsts[p.TopicPartition] = &p.TransactionStart
 		}
 	}
-	t := transactionOf(d)
 	for _, p := range d.Partitions {
 		row := Partition{Topic: p.Topic, Partition: p.Partition, FirstOffset: firsts[p], End: backend.Optional(ends, p)}
 		t.Partitions = append(t.Partitions, row)
@@ -163,6 +206,9 @@ func abort(r *backend.Request, body Abort) (any, error) {
 	r.Resource = "TRANSACTIONAL_ID:" + body.ID
 	d, err := describeOne(r, body.ID)
 	if err != nil {
+		return nil, err
+	}
+	if err := r.Require(transactionOf(d).Basis, "The transaction of "+body.ID); err != nil {
 		return nil, err
 	}
 	if d.State != "Ongoing" || d.Started.UnixMilli() != body.StartedMs {
