@@ -96,7 +96,7 @@ export function resolveKey(key: Input): Input {
 
 function beginsWithSchemaId({ format, text }: Input) {
   const start = text.trimStart().slice(0, 40).replace(/\s/g, '');
-  return (format === 'hex' && /^0[01]/.test(start)) || (format === 'base64' && /^A[A-Za-f]/.test(start));
+  return (format === 'hex' && /^(0x)?0[01]/i.test(start)) || (format === 'base64' && /^A[A-Za-f]/.test(start));
 }
 
 /** Says why consumers that use the registry could not read a key or value. */

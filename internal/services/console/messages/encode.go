@@ -58,9 +58,13 @@ func (in input) literal() ([]byte, error) {
 	case "json":
 		return []byte(in.Text), json.Unmarshal([]byte(in.Text), new(json.RawMessage))
 	case "hex":
-		return hex.AppendDecode([]byte{}, []byte(strings.Join(strings.Fields(in.Text), "")))
+		return parseHex(in.Text)
 	case "base64":
-		return base64.StdEncoding.AppendDecode([]byte{}, []byte(strings.Join(strings.Fields(in.Text), "")))
+		data, err := base64.StdEncoding.AppendDecode([]byte{}, []byte(strings.Join(strings.Fields(in.Text), "")))
+		if err != nil {
+			return nil, errors.New("base64 has groups of four of the characters A-Z, a-z, 0-9, + and /, and = fills the last group")
+		}
+		return data, nil
 	}
 	return nil, errors.New("the formats are null, text, json, hex, base64, msgpack, protobuf and registry")
 }

@@ -3,7 +3,6 @@ package messages
 import (
 	"bytes"
 	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"slices"
@@ -88,9 +87,9 @@ func (k *exactKey) parse() (*keyMatcher, error) {
 	case "text":
 		return &keyMatcher{encodings: [][]byte{append([]byte{}, k.Text...)}}, nil
 	case "hex":
-		data, err := hex.AppendDecode([]byte{}, []byte(strings.Join(strings.Fields(k.Text), "")))
+		data, err := parseHex(k.Text)
 		if err != nil {
-			return nil, errors.New("hex has two of the digits 0-9 and a-f for each byte")
+			return nil, err
 		}
 		return &keyMatcher{encodings: [][]byte{data}}, nil
 	case "integer":
