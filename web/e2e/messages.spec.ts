@@ -213,3 +213,52 @@ test('control characters in text are shown as escapes, and are copied as they ar
   await dialog.getByRole('button', { name: 'Copy', exact: true }).last().click();
   await expect.poll(() => page.evaluate(() => navigator.clipboard.readText())).toBe(value);
 });
+
+test('a partition that cannot be read is named, and no result looks complete', async ({ page }) => {
+  const topic = unique('offline');
+  await createTopic(topic);
+  await produce(topic, ['one']);
+  await page.route('**/api/topics/*/search', async (route) => {
+    const last = JSON.parse((await (await route.fetch()).text()).trim().split('\n').at(-1)!) as object;
+    const unknown = [{ what: 'partition 1', reason: 'There is no leader.' }];
+    await route.fulfill({ body: `${JSON.stringify({ ...last, unknown, end: 'partial' })}\n` });
+  });
+  await page.goto(`/topics/${topic}?value=absent`);
+  await expect(page.getByText('Could not read partition 1')).toBeVisible();
+  await expect(page.getByText('No match among the records that could be examined')).toBeVisible();
+  await page.goto(`/topics/${topic}`);
+  await expect(progress(page)).toContainText('at least 1 record');
+  await page.getByRole('button', { name: 'Download', exact: true }).click();
+  const [file] = await Promise.all([page.waitForEvent('download'), page.getByRole('button', { name: 'Save' }).click()]);
+  expect(file.suggestedFilename()).toBe(`${topic}-partial.jsonl`);
+});
+
+test('a search that is stopped before its first response does not report an empty topic', async ({ page }) => {
+  const topic = unique('stopped');
+  await createTopic(topic);
+  await page.route('**/api/topics/*/search', () => {});
+  await page.goto(`/topics/${topic}`);
+  await page.getByRole('button', { name: 'Stop' }).click();
+  await expect(page.getByText('Stopped before any record was read')).toBeVisible();
+  await expect(progress(page)).not.toContainText('0 records');
+});
+
+test('Back closes a record, and a change of tab keeps the search', async ({ page }) => {
+  const topic = unique('history');
+  await createTopic(topic);
+  await produce(topic, ['apple', 'pear']);
+  await page.goto('/topics');
+  await page.goto(`/topics/${topic}?value=pear`);
+  for (const close of [() => page.goBack(), () => page.keyboard.press('Escape')]) {
+    await rows(page).click();
+    await expect(page.getByRole('dialog')).toContainText('pear');
+    await close();
+    await expect(page.getByRole('dialog')).toHaveCount(0);
+    await expect(page).toHaveURL(`/topics/${topic}?value=pear`);
+  }
+  await page.goBack();
+  await expect(page, 'a closed record leaves no step behind').toHaveURL('/topics');
+  await page.goForward();
+  for (const name of ['Partitions', 'Messages']) await page.getByRole('main').getByRole('link', { name, exact: true }).click();
+  await expect(rows(page)).toHaveText([/pear/]);
+});

@@ -86,6 +86,10 @@ export function DownloadDialog({
     for (const shown of messages) {
       // The list has only the beginning of a large record.
       const m = shown.truncated ? await readRecord(topic, shown.partition, shown.offset, formats, signal) : shown;
+      if (m.timestampMs !== shown.timestampMs)
+        throw new Error(
+          `Nothing was downloaded, because another record is now at offset ${m.offset} of partition ${m.partition}. Search again.`,
+        );
       characters += m.key.text.length + m.value.text.length + m.headers.reduce((n, h) => n + h.value.text.length, 0);
       if (m.truncated || characters > MAX_CHARACTERS)
         throw new Error('The records are too large to download here. Choose fewer, or use barnabas consume.');

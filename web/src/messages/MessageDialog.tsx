@@ -1,6 +1,6 @@
 import { useQuery } from '@tanstack/react-query';
 import { Download, Send } from 'lucide-react';
-import { Badge, Button, Code, Dialog, download, formatBytes, formatCount, formatTime, Loaded, Notice, Table, visible } from '../ui';
+import { Badge, Button, Code, Dialog, download, formatBytes, formatCount, formatTime, known, Loaded, Notice, Table, visible } from '../ui';
 import { type Draft, draftOf, hasSchema } from './draft';
 import { type Datum, FORMAT_NAMES, type Formats, isJson, readRecord, schemaName } from './record';
 
@@ -26,7 +26,8 @@ export function MessageDialog({ topic, partition, offset, formats, onClose, onPr
     queryKey: ['record', topic, partition, offset, formats],
     queryFn: ({ signal }) => readRecord(topic, partition, offset, formats, signal),
   });
-  const whole = query.data?.hasBytes ? query.data : undefined;
+  const read = known(query);
+  const whole = read?.hasBytes ? read : undefined;
   return (
     <Dialog
       title={`Partition ${partition}, offset ${offset}`}

@@ -2,6 +2,7 @@ import { useVirtualizer } from '@tanstack/react-virtual';
 import { useLayoutEffect, useRef } from 'react';
 import { formatBytes, formatTime, InlineJson, UNKNOWN, visible } from '../ui';
 import { fieldsOf } from './columns';
+import { isMarker, type Row } from './markers';
 import { idOf, type Selection } from './selection';
 import { type Datum, FORMAT_NAMES, isJson, type Message } from './record';
 
@@ -48,12 +49,15 @@ function Cell({ message, column }: { message: Message; column: string }) {
 /** Only the rows in view are in the document. */
 export function MessageList({
   messages,
+  lines,
   columns,
   live,
   selection,
   onOpen,
 }: {
   messages: Message[];
+  /** The messages with the markers between them. */
+  lines: Row[];
   columns: string[];
   live: boolean;
   selection: Selection;
@@ -61,7 +65,7 @@ export function MessageList({
 }) {
   const scroller = useRef<HTMLDivElement>(null);
   const rows = useVirtualizer({
-    count: messages.length,
+    count: lines.length,
     getScrollElement: () => scroller.current,
     estimateSize: () => ROW_HEIGHT,
     overscan: 6,
@@ -74,16 +78,19 @@ export function MessageList({
   if (!columns.includes('value')) widths[widths.length - 1] = undefined;
 
   // A live tail adds rows at the top. A user who has scrolled down keeps seeing the same ones.
-  const first = useRef(messages[0]);
+  const anchor = useRef<{ message: Row; index: number }>(undefined);
   useLayoutEffect(() => {
     const element = scroller.current!;
-    if (live && element.scrollTop > 0 && first.current) element.scrollTop += Math.max(0, messages.indexOf(first.current)) * ROW_HEIGHT;
-    first.current = messages[0];
-  }, [messages, live]);
+    const before = anchor.current;
+    if (live && element.scrollTop > 0 && before)
+      element.scrollTop += Math.max(0, lines.indexOf(before.message) - before.index) * ROW_HEIGHT;
+    const index = lines.findIndex((line) => !isMarker(line));
+    anchor.current = { message: lines[index]!, index };
+  }, [lines, live]);
 
   return (
     <div ref={scroller} className="messages">
-      <table aria-label="Records" aria-rowcount={messages.length + 1} style={{ minWidth: `calc(var(--fixed-width) + ${needed}px)` }}>
+      <table aria-label="Records" aria-rowcount={lines.length + 1} style={{ minWidth: `calc(var(--fixed-width) + ${needed}px)` }}>
         <thead>
           <tr aria-rowindex={1}>
             <th className="select">
@@ -111,7 +118,13 @@ export function MessageList({
         <tbody>
           <tr aria-hidden style={{ height: items[0]?.start ?? 0 }} />
           {items.map(({ index }) => {
-            const m = messages[index]!;
+            const m = lines[index]!;
+            if (isMarker(m))
+              return (
+                <tr key={m.id} className="marker" aria-rowindex={index + 2} style={{ height: ROW_HEIGHT }}>
+                  <td colSpan={columns.length + 3}>{m.text}</td>
+                </tr>
+              );
             return (
               <tr
                 key={idOf(m)}

@@ -1,17 +1,19 @@
 import { Columns3, Download, Pause, Play, RefreshCw, Send, Square } from 'lucide-react';
 import { useState } from 'react';
 import { Button, Empty, ErrorNotice, formatCount, setSearch, Spinner, useLocation } from '../ui';
+import { useOpenRecord } from './address';
 import { useColumns } from './columns';
 import { ColumnsDialog } from './ColumnsDialog';
 import { CopyButtons, CopyDialog, type CopyJob } from './CopyDialog';
 import { DownloadDialog } from './DownloadDialog';
 import { useFormats } from './FormatFields';
+import { rowsOf } from './markers';
 import { MessageDialog } from './MessageDialog';
 import { MessageList } from './MessageList';
 import { type Draft, emptyDraft, ProduceDialog } from './ProduceDialog';
 import { DEFAULTS, type Form, QueryForm, toQuery } from './QueryForm';
 import { omissionsOf, ScanNotices, ScanProgress } from './ScanReport';
-import { type Position, useSelection } from './selection';
+import { useSelection } from './selection';
 import { type Query, type Scan, useScan } from './stream';
 import './messages.css';
 
@@ -29,9 +31,8 @@ export function Messages({ topic, partitions }: { topic: string; partitions: num
   const [copied, setCopied] = useState<CopyJob>();
   const [columns, setColumns] = useColumns(topic);
   const [choosing, setChoosing] = useState(false);
-  const opened = /^(\d+)-(\d+)$/.exec(search.get('record') ?? '');
+  const { opened, open, close } = useOpenRecord();
   const restart = () => setGeneration(generation + 1);
-  const open = ({ partition, offset }: Position) => setSearch({ record: `${partition}-${offset}` });
   const pageIsFull = scan.last?.end === 'complete' || scan.last?.end === 'partial';
   function apply(form: Form) {
     if (JSON.stringify(toQuery(form)) === JSON.stringify(query)) restart();
@@ -41,7 +42,7 @@ export function Messages({ topic, partitions }: { topic: string; partitions: num
     <>
       <QueryForm topic={topic} applied={applied} partitions={partitions} onApply={apply} />
       <ErrorNotice error={scan.error} retry={restart} />
-      <ScanNotices scan={scan} onOpen={open} onAllPartitions={() => setSearch({ likely: '' })} />
+      <ScanNotices scan={scan} query={query} onOpen={open} onAllPartitions={() => setSearch({ likely: '' })} />
       <section className="card message-card">
         <header>
           <ScanProgress scan={scan} query={query} />
@@ -78,7 +79,14 @@ export function Messages({ topic, partitions }: { topic: string; partitions: num
           </div>
         </header>
         {scan.messages.length > 0 ? (
-          <MessageList messages={scan.messages} columns={columns} live={live} selection={selection} onOpen={open} />
+          <MessageList
+            messages={scan.messages}
+            lines={rowsOf(scan, query.from)}
+            columns={columns}
+            live={live}
+            selection={selection}
+            onOpen={open}
+          />
         ) : (
           <Nothing scan={scan} query={query} />
         )}
@@ -99,12 +107,11 @@ export function Messages({ topic, partitions }: { topic: string; partitions: num
       {opened && (
         <MessageDialog
           topic={topic}
-          partition={opened[1]!}
-          offset={opened[2]!}
+          {...opened}
           formats={formats}
-          onClose={() => setSearch({ record: '' })}
+          onClose={close}
           onProduce={(again) => {
-            setSearch({ record: '' });
+            close();
             setDraft(again);
           }}
         />
@@ -137,8 +144,13 @@ export function Messages({ topic, partitions }: { topic: string; partitions: num
 
 function Nothing({ scan, query }: { scan: Scan; query: Query }) {
   if (scan.error) return <Empty title="No records were read" />;
-  if (query.from === 'live' && scan.last) return <Empty title="Waiting for records">New records appear here while the tail is live.</Empty>;
+  if (query.from === 'live' && scan.last) {
+    const omissions = omissionsOf(scan, query);
+    if (omissions.length > 0) return <Empty title="Nothing so far among the records that could be examined">{omissions.join(' ')}</Empty>;
+    return <Empty title="Waiting for records">New records appear here while the tail is live.</Empty>;
+  }
   if (scan.running) return <Spinner />;
+  if (!scan.last) return <Empty title="Stopped before any record was read" />;
   if (scan.last?.cursor) return <Empty title="No match so far">Continue the search, or narrow it to a partition or a time.</Empty>;
   if (omissionsOf(scan, query).length > 0)
     return <Empty title="No match among the records that could be examined">The notices above say what was left out.</Empty>;

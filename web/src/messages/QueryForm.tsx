@@ -40,8 +40,9 @@ const KEY_MATCHES = Object.entries({
   null: 'No key',
 }).map(([value, label]) => ({ value, label }));
 
-/** Only the bytes of a key say where it belongs. */
-const hasLikelyPartitions = (form: Form) => ['text', 'integer', 'hex'].includes(form.keyMatch) && form.partition === '';
+/** Only the bytes of a key say where it belongs. A live tail reads all partitions, because added ones move the key. */
+const hasLikelyPartitions = (form: Form) =>
+  ['text', 'integer', 'hex'].includes(form.keyMatch) && form.partition === '' && form.from !== 'live';
 
 export function toQuery(all: Form): Query {
   const { time, keyMatch, likely, ...form } = all;

@@ -1,5 +1,5 @@
 import { useEffect, useRef, useState } from 'react';
-import { ApiError, request } from '../ui';
+import { ApiError, type Incomplete, request } from '../ui';
 import type { Datum, Formats, Message } from './record';
 
 export type { Datum, Formats, Message };
@@ -29,7 +29,7 @@ export interface Problem {
   reason: string;
 }
 
-interface Update {
+interface Update extends Incomplete {
   messages: Message[] | null;
   scanned: number;
   bytes: number;
@@ -39,17 +39,27 @@ interface Update {
   remaining: number;
   topicId: string;
   starts: Cursor | null;
-  offline: number[] | null;
+  epochs: Cursor | null;
   unsearched: number[] | null;
   keyPartitions: { partition: number; producer: string }[] | null;
   undecoded: Problem;
   failed: Problem;
   oversized: Problem;
   absent: number;
-  uncommitted: number;
+  /** Null if it could not be read. */
+  uncommitted: number | null;
   recordLimit: number;
   end: '' | 'complete' | 'partial' | 'budget' | 'error';
   error: string;
+  interrupted: boolean;
+}
+
+/** What a live tail has left out at one place. */
+interface Gap {
+  /** The number of messages that were received before it. */
+  after: number;
+  records: number;
+  offsets: number;
 }
 
 export interface Scan {
@@ -57,17 +67,23 @@ export interface Scan {
   messages: Message[];
   /** The last update, with the counts of all pages. */
   last?: Update;
-  /** Messages have been dropped to stay within MAX_KEPT. */
-  overflowed?: boolean;
+  /** Counts the messages, including those that were dropped to stay within MAX_KEPT. */
+  received: number;
+  /** The gaps among the messages of a live tail, oldest first. */
+  gaps: Gap[];
   /** A whole request has passed without progress. */
   stalled?: boolean;
-  /** A live tail has been paused, so it has a gap. */
-  resumed?: boolean;
+  /** Why a live tail is connecting again. */
+  reconnecting?: string;
   error?: Error;
 }
 
 /** Bounds the browser's memory. The server bounds the size of each message. */
 export const MAX_KEPT = 2000;
+
+const RECONNECT_MS = 1000;
+/** A live tail sends several updates a second, so after this silence its connection counts as broken. */
+const SILENCE_MS = 30_000;
 
 async function* updates(response: Response): AsyncGenerator<Update> {
   const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
@@ -92,66 +108,127 @@ function accumulate(before: Update | undefined, update: Update): Update {
   for (const kind of ['undecoded', 'failed', 'oversized'] as const)
     sum[kind] = { ...(before[kind].count > 0 ? before : update)[kind], count: before[kind].count + update[kind].count };
   // A further page does not look at the partitions that are done.
-  if (before.cursor) sum.uncommitted = Math.max(before.uncommitted, update.uncommitted);
+  sum.uncommitted = before.uncommitted === null || update.uncommitted === null ? null : Math.max(before.uncommitted, update.uncommitted);
   return sum;
 }
 
-/** Sends one request of a search or a live tail, reports each new state, and returns the last. */
-async function readPage(topic: string, query: Query, before: Scan, signal: AbortSignal, report: (scan: Scan) => void) {
-  const live = query.from === 'live';
+type Report = (scan: Scan) => void;
+
+/** Sends one request of a search or a live tail, which continues after an update. */
+async function open(topic: string, query: Query, after: Update | undefined, signal: AbortSignal) {
+  const path = `/api/topics/${encodeURIComponent(topic)}/${query.from === 'live' ? 'tail' : 'search'}`;
+  const body = { ...query, cursor: after?.cursor, topicId: after?.topicId, starts: after?.starts, epochs: after?.epochs };
+  return updates(await request('POST', path, { body, signal }));
+}
+
+/** Reads one page of a search, reports each new state, and returns the last. */
+async function readPage(topic: string, query: Query, before: Scan, signal: AbortSignal, report: Report) {
   let scan = before;
   let found: Message[] = [];
-  const path = `/api/topics/${encodeURIComponent(topic)}/${live ? 'tail' : 'search'}`;
-  const body = { ...query, cursor: before.last?.cursor, topicId: before.last?.topicId, starts: before.last?.starts };
-  for await (const update of updates(await request('POST', path, { body, signal }))) {
-    found = update.messages ?? (live ? [] : found);
-    const all = live ? [...found.toReversed(), ...scan.messages] : [...before.messages, ...found];
+  for await (const update of await open(topic, query, before.last, signal)) {
+    found = update.messages ?? found;
     scan = {
-      ...scan,
-      messages: live ? all.slice(0, MAX_KEPT) : all.slice(-MAX_KEPT),
+      ...before,
+      messages: [...before.messages, ...found].slice(-MAX_KEPT),
+      received: before.received + found.length,
       last: accumulate(before.last, update),
-      overflowed: scan.overflowed || all.length > MAX_KEPT,
       error: update.error ? new Error(update.error) : undefined,
     };
     report(scan);
   }
-  return { last: scan.last!, found: found.length };
+  return scan;
 }
 
 /** How far a search goes if its page does not fill: to the console's limit on records, or to the end of the topic. */
 export type Reach = 'limit' | 'end';
 
-/** Runs a search or a live tail that continues an earlier one, and reports each new state. */
-async function run(
-  topic: string,
-  query: Query,
-  { before, reach }: { before: Scan; reach: Reach },
-  signal: AbortSignal,
-  show: (scan: Scan) => void,
-) {
-  const live = query.from === 'live';
+async function search(topic: string, query: Query, before: Scan, reach: Reach, signal: AbortSignal, report: Report) {
+  for (let scan = before; ;) {
+    const earlier = scan.last;
+    scan = await readPage(topic, { ...query, limit: query.limit - (scan.received - before.received) }, scan, signal, report);
+    const last = scan.last!;
+    const unfinished = last.end === 'budget' && last.cursor !== null;
+    const stalled = unfinished && JSON.stringify(last.cursor) === JSON.stringify(earlier?.cursor);
+    const withinReach = reach === 'end' || last.scanned - (before.last?.scanned ?? 0) < last.recordLimit;
+    const isFull = scan.received - before.received === query.limit;
+    if (!unfinished || stalled || !withinReach || isFull) return report({ ...scan, stalled });
+  }
+}
+
+function withGap(gaps: Gap[], gap: Gap): Gap[] {
+  if (gap.records + gap.offsets === 0) return gaps;
+  const newest = gaps.at(-1);
+  if (newest?.after !== gap.after) return [...gaps, gap];
+  return gaps.with(-1, { after: gap.after, records: newest.records + gap.records, offsets: newest.offsets + gap.offsets });
+}
+
+/** Adds the messages of one update to a live tail. last has the counts of all requests, including that update. */
+function extendTail(scan: Scan, added: Message[], last: Update): Scan {
+  const received = scan.received + added.length;
+  const messages = [...added.toReversed(), ...scan.messages].slice(0, MAX_KEPT);
+  const unsent = { after: scan.received, records: last.matched - (scan.last?.matched ?? 0) - added.length, offsets: 0 };
+  const unread = { after: received, records: 0, offsets: last.skipped - (scan.last?.skipped ?? 0) };
+  const gaps = withGap(withGap(scan.gaps, unsent), unread).filter(({ after }) => received - after <= messages.length);
+  return { ...scan, messages, received, gaps, last, reconnecting: undefined };
+}
+
+/** Reads a live tail until it ends or its connection breaks. */
+async function readTail(topic: string, query: Query, before: Scan, signal: AbortSignal, report: Report) {
+  const silence = new AbortController();
+  const watch = () => setTimeout(() => silence.abort(), SILENCE_MS);
+  let timer = watch();
+  let scan = before;
+  try {
+    for await (const update of await open(topic, query, before.last, AbortSignal.any([signal, silence.signal]))) {
+      clearTimeout(timer);
+      timer = watch();
+      scan = extendTail(scan, update.messages ?? [], accumulate(before.last, update));
+      report(scan);
+      if (update.error)
+        throw update.interrupted ? new ApiError(0, 'The console’s server has ended the connection.') : new Error(update.error);
+    }
+  } catch (error) {
+    throw silence.signal.aborted ? new ApiError(0, 'The console’s server does not respond.') : error;
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+// The slot of a broken connection may still be taken, which gives 429.
+const mayPass = (error: unknown): error is ApiError =>
+  error instanceof ApiError && (error.status >= 500 || [0, 429].includes(error.status));
+
+/** Runs a live tail. Once it has begun, it connects again from its cursor after each failure that may pass. */
+async function tail(topic: string, query: Query, current: () => Scan, signal: AbortSignal, report: Report) {
+  while (!signal.aborted) {
+    try {
+      return await readTail(topic, query, current(), signal, report);
+    } catch (error) {
+      if (!current().last || !mayPass(error)) throw error;
+      report({ ...current(), reconnecting: error.message });
+      await new Promise((resolve) => setTimeout(resolve, RECONNECT_MS));
+    }
+  }
+}
+
+/** Runs a search or a live tail that continues an earlier one, and shows each new state. */
+async function run(topic: string, query: Query, { before, reach }: { before: Scan; reach: Reach }, signal: AbortSignal, show: Report) {
   let scan = before;
   function report(next: Scan) {
     scan = next;
     if (!signal.aborted) show(scan);
   }
-  report({ ...before, running: true, error: undefined, stalled: false, resumed: live && before.last !== undefined });
+  report({ ...before, running: true, error: undefined, stalled: false });
   try {
-    for (let limit = query.limit; ;) {
-      const earlier = scan.last;
-      const { last, found } = await readPage(topic, { ...query, limit }, scan, signal, report);
-      limit -= found;
-      const unfinished = !live && last.end === 'budget' && last.cursor !== null;
-      const stalled = unfinished && JSON.stringify(last.cursor) === JSON.stringify(earlier?.cursor);
-      const withinReach = reach === 'end' || last.scanned - (before.last?.scanned ?? 0) < last.recordLimit;
-      if (!unfinished || stalled || !withinReach || limit === 0) return report({ ...scan, running: false, stalled });
-    }
+    if (query.from === 'live') await tail(topic, query, () => scan, signal, report);
+    else await search(topic, query, scan, reach, signal, report);
+    report({ ...scan, running: false });
   } catch (error) {
-    report({ ...scan, running: false, error: error as Error });
+    report({ ...scan, running: false, reconnecting: undefined, error: error as Error });
   }
 }
 
-const START: Scan = { running: true, messages: [] };
+const START: Scan = { running: true, messages: [], received: 0, gaps: [] };
 
 /** Reads a topic. It starts anew when the query or the generation changes. */
 export function useScan(topic: string, query: Query, generation: number) {
@@ -167,7 +244,7 @@ export function useScan(topic: string, query: Query, generation: number) {
     scan,
     stop() {
       current.current?.abort();
-      setScan((s) => ({ ...s, running: false }));
+      setScan((s) => ({ ...s, running: false, reconnecting: undefined }));
     },
     resume(reach: Reach) {
       current.current?.abort();

@@ -15,7 +15,8 @@
 //  1. A search stops after a bounded number of records, bytes and seconds. It keeps only previews of
 //     the records that it may return, never fetched batches.
 //  2. Every update of a search has a cursor. A search from that cursor repeats and omits nothing.
-//  3. A live tail sends a bounded number of previews per second, and counts what it leaves out.
+//  3. A live tail sends every match once while its allowance lasts, and counts what it leaves out. Each of its
+//     updates has a cursor, from which another request continues.
 //  4. The problems and absent offsets of an update are those that its cursor has passed, so the counts of
 //     all pages add up. Scanned records and bytes are the work done, some of which a later page repeats.
 //  5. A download has the whole line of every selected record, or it fails and has none.
@@ -35,9 +36,12 @@
 //	search.go     searching forwards and backwards
 //	lookahead.go  applying the filter on several cores
 //	tail.go       the live tail
+//	tail_partitions.go  where a tail begins, and the partitions that join it later
+//	allowance.go  the rate of a tail
 //	restoring.go  topics that a restore holds
 //	download.go   selected records as the JSON lines of consume
 //	secrets.go    masking Connect's configurations
 //	encode.go     typed text as bytes; examples
+//	hex.go        typed hex
 //	produce.go    writing one record
 package messages

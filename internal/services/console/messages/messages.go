@@ -5,9 +5,11 @@ import (
 	"context"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -19,10 +21,14 @@ import (
 
 const (
 	defaultLimit, maxLimit = 50, 500
+	maxNamedPartitions     = 20
 	streamType             = "application/x-ndjson"
 )
 
-var errRecreated = httpd.Errorf(409, "The topic has been deleted and created again. Start the search again.")
+var (
+	errRecreated = httpd.Errorf(409, "The topic has been deleted and created again. Start the search again.")
+	errNoLeader  = httpd.Errorf(503, "There is no leader.")
+)
 
 // Routes returns the area's routes.
 func Routes() []backend.Route {
@@ -44,10 +50,11 @@ type query struct {
 	From   string `json:"from"`
 	Offset int64  `json:"offset"`
 	TimeMs int64  `json:"timeMs"`
-	// Cursor continues a search with the same other fields.
+	// Cursor continues a search or a live tail with the same other fields.
 	Cursor map[int32]int64 `json:"cursor"`
-	// Starts, if given, are those of the update with the cursor.
+	// Starts and Epochs, if given, are those of the update with the cursor.
 	Starts map[int32]int64 `json:"starts"`
+	Epochs map[int32]int32 `json:"epochs"`
 	// TopicID, if given, is that of the update with the cursor. It detects a topic that was created again.
 	TopicID string `json:"topicId"`
 	// Partition is null for all partitions.
@@ -69,12 +76,14 @@ type query struct {
 
 // update is one line of a stream.
 type update struct {
+	backend.Partial
 	// Messages are the whole result of a search so far, or null if that has not changed. In a live
 	// tail they are the new ones, oldest first.
 	Messages []*message `json:"messages"`
 	Scanned  int64      `json:"scanned"`
 	Bytes    int64      `json:"bytes"`
-	// Matched and Skipped belong to a live tail. Skipped offsets were not read, to catch up.
+	// Matched and Skipped belong to a live tail. Matches that an update adds but does not have came before its
+	// Messages. The offsets that it adds to Skipped came after them, and were not read, to catch up.
 	Matched int64 `json:"matched"`
 	Skipped int64 `json:"skipped"`
 	// Cursor is null if no record is left. Remaining counts the offsets that it has before it.
@@ -84,9 +93,11 @@ type update struct {
 	// Starts are where the partitions began for a search from the newest records. With them, the next page
 	// counts the offsets that have been deleted since.
 	Starts map[int32]int64 `json:"starts"`
+	// Epochs are the leader epochs, when a live tail began, of the partitions that have had no leader since.
+	Epochs map[int32]int32 `json:"epochs"`
 	// Offline partitions have no leader and are not read.
 	Offline []int32 `json:"offline"`
-	// Unsearched partitions are not among KeyPartitions, or were added during a live tail.
+	// Unsearched partitions are not among KeyPartitions.
 	Unsearched    []int32        `json:"unsearched"`
 	KeyPartitions []keyPartition `json:"keyPartitions"`
 	problems
@@ -94,14 +105,17 @@ type update struct {
 	// retention has removed and, if the query is for committed records, those of aborted transactions.
 	Absent int64 `json:"absent"`
 	// Uncommitted counts the offsets that a search for committed records leaves out after an open transaction.
-	Uncommitted int64 `json:"uncommitted"`
-	// End is set in the last line: complete, partial (complete but for offline and unsearched partitions),
+	// It is null if that could not be read.
+	Uncommitted *int64 `json:"uncommitted"`
+	// End is set in the last line: complete, partial (complete but for unknown parts and unsearched partitions),
 	// budget or error.
 	End string `json:"end"`
 	// StoppedBy is the budget that was used up: records, bytes or time. RecordLimit is the first of these.
 	StoppedBy   string `json:"stoppedBy"`
 	RecordLimit int64  `json:"recordLimit"`
 	Error       string `json:"error"`
+	// Interrupted is set with the error of a session that has ended or a console that stops. The cursor can be continued.
+	Interrupted bool `json:"interrupted"`
 }
 
 // reader is a consumer of one topic with a query's filter and formats.
@@ -119,6 +133,7 @@ type reader struct {
 
 func openReader(r *backend.Request, q query) (_ *reader, err error) {
 	rd := &reader{query: q, topic: r.PathValue("topic")}
+	rd.progress.Uncommitted = new(int64)
 	rd.Limit = cmp.Or(q.Limit, defaultLimit)
 	if rd.Limit < 1 || rd.Limit > maxLimit {
 		return nil, httpd.Errorf(400, "limit must be from 1 to %d.", maxLimit)
@@ -140,13 +155,39 @@ func openReader(r *backend.Request, q query) (_ *reader, err error) {
 		return nil, errRecreated
 	}
 	rd.choosePartitions()
-	if len(rd.progress.Offline) > 0 && len(rd.partitions) == 0 {
-		return nil, httpd.Errorf(503, "No partition to read has a leader.")
-	} else if len(rd.partitions) == 0 {
+	if len(rd.progress.Offline)+len(rd.partitions) == 0 {
 		return nil, httpd.Errorf(404, "The topic has no such partition.")
 	}
 	rd.release, err = r.StartScan()
 	return rd, err
+}
+
+// requireLeader fails if no partition can be read now.
+func (rd *reader) requireLeader() error {
+	if len(rd.partitions) == 0 {
+		return httpd.Errorf(503, "No partition to read has a leader.")
+	}
+	return nil
+}
+
+// lacksPartitions records that partitions, if there are any, could not be read.
+func (u *update) lacksPartitions(partitions []int32, cause error) {
+	if len(partitions) == 0 {
+		return
+	}
+	var names []string
+	for _, p := range sorting.Sorted(slices.Values(partitions))[:min(len(partitions), maxNamedPartitions)] {
+		names = append(names, strconv.Itoa(int(p)))
+	}
+	what := "partition "
+	if len(partitions) > 1 {
+		what = "partitions "
+	}
+	what += strings.Join(names, ", ")
+	if more := len(partitions) - len(names); more > 0 {
+		what += fmt.Sprintf(" and %d more", more)
+	}
+	u.Lacks(what, cause)
 }
 
 func (rd *reader) choosePartitions() {
@@ -234,6 +275,7 @@ func send(stream httpd.Stream, u update) error {
 // finish sends the last line of a stream, whose status can no longer report an error.
 func finish(stream httpd.Stream, u update, err error) error {
 	if errors.Is(err, context.Canceled) {
+		u.Interrupted = true
 		err = errors.New("the session has ended, or the console is stopping")
 	}
 	if err != nil {
@@ -258,6 +300,9 @@ func readOne(r *backend.Request, chosen formats) (any, error) {
 		return nil, err
 	}
 	defer rd.close()
+	if err := rd.requireLeader(); err != nil {
+		return nil, err
+	}
 	p := rd.partitions[0]
 	if err := rd.connect(r, client.Properties{"max.partition.fetch.bytes": "65536"}); err != nil {
 		return nil, err

@@ -216,6 +216,7 @@ func TestTailSendsASampleAndHoldsASlot(t *testing.T) {
 	t.Parallel()
 	c, producer := start(t, 2, nil)
 	write(t, producer, 1, func(int) client.ProducerRecord { return client.ProducerRecord{Value: []byte("old 1")} })
+	began := time.Now()
 	var tails [2]io.ReadCloser
 	for i := range tails {
 		response, err := c.HTTP.Post(c.URL+"/api/topics/t/tail", "application/json", strings.NewReader(`{"value":" 1"}`))
@@ -225,17 +226,17 @@ func TestTailSendsASampleAndHoldsASlot(t *testing.T) {
 	if status := c.Do("POST", "/api/topics/t/search", object{}, nil); status != 429 {
 		t.Errorf("a search beyond scans.max: status %d", status)
 	}
-	const count = 20_000
+	const count = 60_000
 	write(t, producer, count, func(i int) client.ProducerRecord { return client.ProducerRecord{Value: fmt.Append(nil, "new ", i%2)} })
 	var u update
 	sent := 0
 	for lines := json.NewDecoder(tails[0]); u.Scanned < count; sent += len(u.Messages) {
 		check(t, lines.Decode(&u))
-		if len(u.Messages) > 50 || slices.ContainsFunc(u.Messages, func(m message) bool { return m.Value.Text != "new 1" }) {
+		if slices.ContainsFunc(u.Messages, func(m message) bool { return m.Value.Text != "new 1" }) {
 			t.Fatalf("an update has %v", values(u.Messages))
 		}
 	}
-	if u.Matched != count/2 || sent == 0 {
+	if allowed := 12_000 + int(200*time.Since(began).Seconds()); u.Matched != count/2 || sent < 12_000 || sent > allowed {
 		t.Errorf("%d matched and %d were sent", u.Matched, sent)
 	}
 	check(t, errors.Join(tails[0].Close(), tails[1].Close()))

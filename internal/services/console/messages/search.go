@@ -96,6 +96,9 @@ func search(r *backend.Request, q query) (any, error) {
 		return nil, err
 	}
 	defer rd.close()
+	if err := rd.requireLeader(); err != nil {
+		return nil, err
+	}
 	s := &searcher{reader: rd, maxRecords: r.ScanRecords, selection: newSelection(rd.Limit, q.From == "" || q.From == "newest")}
 	s.lookahead, err = newLookahead(rd, availableJudges())
 	if err != nil {
@@ -143,7 +146,7 @@ func (s *searcher) noteEnd(err error) error {
 		return nil
 	}
 	u.End = "complete"
-	if len(u.Offline)+len(u.Unsearched) > 0 {
+	if len(u.Unknown)+len(u.Unsearched) > 0 {
 		u.End = "partial"
 	}
 	return err
@@ -155,6 +158,7 @@ func (s *searcher) plan(r *backend.Request) error {
 		s.partitions = slices.DeleteFunc(s.partitions, func(p client.TopicPartition) bool { return s.isDone(p.Partition) })
 		s.progress.Offline = slices.DeleteFunc(s.progress.Offline, s.isDone)
 	}
+	s.progress.lacksPartitions(s.progress.Offline, errNoLeader)
 	starts, err := s.firstOffsets(r, s.consumer.BeginningOffsets, s.partitions...)
 	if err != nil {
 		return err
@@ -167,7 +171,9 @@ func (s *searcher) plan(r *backend.Request) error {
 	if err != nil {
 		return err
 	}
-	s.countUncommitted(highWatermarks, ends)
+	if s.Committed {
+		s.progress.countUncommitted(highWatermarks, ends)
+	}
 	s.countDeleted(starts)
 	times := map[client.TopicPartition]time.Time{}
 	for _, p := range s.partitions {
@@ -239,10 +245,18 @@ func (s *searcher) countDeleted(starts map[client.TopicPartition]int64) {
 }
 
 // countUncommitted notes how far the partitions reach beyond the ends that a search for committed records has.
-func (s *searcher) countUncommitted(highWatermarks, ends map[client.TopicPartition]int64) {
+func (u *update) countUncommitted(highWatermarks, ends map[client.TopicPartition]int64) {
+	var count int64
 	for p, end := range ends {
-		s.progress.Uncommitted += max(0, highWatermarks[p]-end)
+		high, known := highWatermarks[p]
+		if !known {
+			u.Uncommitted = nil
+			u.Lacks("how much open transactions hide", errSilentLeader)
+			return
+		}
+		count += max(0, high-end)
 	}
+	u.Uncommitted = &count
 }
 
 // snapshot returns the result so far with the cursor and the counts that belong to it (invariants 2 and 4).

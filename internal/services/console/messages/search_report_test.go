@@ -37,7 +37,8 @@ type report struct {
 		Producer  string
 	}
 	StoppedBy, TopicID string
-	Starts             map[string]int64
+	Starts, Epochs     map[string]int64
+	Unknown            []struct{ What, Reason string }
 }
 
 func reportOf(t *testing.T, c *consoletest.Console, query object) (last report) {
@@ -186,10 +187,6 @@ func TestATailReportsWhatItCouldNotExamine(t *testing.T) {
 	}
 	if last.Matched != 1 || last.Failed.Count != 2 || last.Failed.Offset != 1 || last.Undecoded.Count != 1 || last.Absent != 0 {
 		t.Errorf("%+v", last)
-	}
-	c.Must("POST", "/api/topics/t/partitions", object{"total": 2}, nil)
-	for !slices.Equal(last.Unsearched, []int32{1}) {
-		check(t, lines.Decode(&last))
 	}
 }
 

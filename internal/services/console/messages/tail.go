@@ -4,40 +4,50 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
 	"barnabas/client"
-	"barnabas/internal/base/sorting"
+	"barnabas/internal/httpd"
 	"barnabas/internal/services/console/backend"
 )
 
 const (
-	// In each updateInterval a live tail reads at most tailBytes or tailRecords, and sends at most
-	// tailMessages.
+	// In each updateInterval a live tail polls until it has read tailBytes or tailRecords, or has tailMessages to send.
 	tailBytes    = 16 << 20
 	tailRecords  = 100_000
-	tailMessages = 50
+	tailMessages = 2000
 	// A tail that has been behind for this many intervals in a row skips to the end.
 	maxIntervalsBehind = 12
 	// maxTailTime frees the slot of a page that was left open.
 	maxTailTime = 30 * time.Minute
-	// leaderInterval is how often a tail looks for partitions that it cannot read.
-	leaderInterval = 3 * time.Second
 )
 
 // follower is the reader of a live tail.
 type follower struct {
 	*reader
-	// next has the offset after those that have been counted, as records, as absent or as skipped.
-	next  map[client.TopicPartition]int64
-	tally tally
-	// leftOut had no leader at the start.
-	leftOut   []int32
+	// next has, for each assigned partition, the offset after those that have been counted, as records, as absent or as skipped.
+	next map[client.TopicPartition]int64
+	// waiting has the partitions that have had no leader since the tail began, with their leader epochs at that time.
+	waiting   map[int32]int32
+	allowance allowance
+	tally     tally
 	checkedAt time.Time
+	// behind counts the intervals in a row that have ended with a large backlog.
+	behind int
 }
 
 func tail(r *backend.Request, q query) (any, error) {
+	for _, offset := range q.Cursor {
+		if offset < 0 {
+			return nil, httpd.Errorf(400, "The offsets of a cursor must not be negative.")
+		}
+	}
+	// A key's likely partitions change when partitions are added, so a tail reads all.
+	if q.ExactKey != nil {
+		q.ExactKey.LikelyPartitions = false
+	}
 	rd, err := openReader(r, q)
 	if err != nil {
 		return nil, err
@@ -47,76 +57,108 @@ func tail(r *backend.Request, q query) (any, error) {
 	if err := rd.connect(r, client.Properties{"fetch.min.bytes": "524288", "fetch.max.wait.ms": "100", "max.poll.records": "20000"}); err != nil {
 		return nil, err
 	}
-	ends, err := rd.firstOffsets(r, rd.consumer.EndOffsets, rd.partitions...)
-	if err == nil {
-		err = rd.assign(ends)
-	}
-	if err != nil {
+	f := &follower{reader: rd, next: map[client.TopicPartition]int64{}, waiting: map[int32]int32{}, allowance: newAllowance(time.Now())}
+	if err := f.begin(r); err != nil {
 		return nil, err
 	}
 	stream, err := r.Stream(streamType)
 	if err != nil {
 		return nil, err
 	}
-	f := &follower{reader: rd, next: ends, leftOut: rd.progress.Offline, checkedAt: time.Now()}
-	behind := 0
+	var sent update
 	for started := time.Now(); err == nil && time.Since(started) < maxTailTime; {
 		// The first line tells the client that no later record will be missed.
-		if err := send(stream, rd.progress); err != nil {
+		sent = f.snapshot()
+		if err := send(stream, sent); err != nil {
 			return nil, err
 		}
-		var keptUp bool
-		keptUp, err = f.follow(r.Context())
-		if keptUp {
-			behind = 0
-		} else {
-			behind++
-			if err == nil && behind >= maxIntervalsBehind {
-				behind = 0
-				err = f.skipToEnd(r)
-			}
-		}
-		if changed := f.checkTopicIfDue(r); changed != nil {
-			rd.progress.Messages = nil // they may be of either topic
-			err = changed
-		}
+		sent.Messages = nil
+		err = f.advance(r)
+	}
+	if errors.Is(err, context.Canceled) {
+		// The last interval was cut short. A client that connects again reads it from the cursor that it has.
+		return nil, finish(stream, sent, err)
 	}
 	rd.progress.End = "budget"
 	if err == nil {
 		rd.progress.StoppedBy = "time"
 	}
-	return nil, finish(stream, rd.progress, err)
+	return nil, finish(stream, f.snapshot(), err)
 }
 
-// follow reads for one interval, and leaves its last matches in progress.
-func (f *follower) follow(parent context.Context) (keptUp bool, err error) {
+// snapshot returns the progress with the place from which another request continues the tail.
+func (f *follower) snapshot() update {
+	u := f.progress
+	u.Epochs = maps.Clone(f.waiting)
+	u.Cursor = make(map[int32]int64, len(f.next))
+	for p, offset := range f.next {
+		u.Cursor[p.Partition] = offset
+	}
+	return u
+}
+
+// advance makes the progress that of the next interval.
+func (f *follower) advance(r *backend.Request) error {
+	f.allowance.earn(time.Now(), f.progress.Partial)
+	err := f.follow(r.Context())
+	f.allowance.spend(len(f.progress.Messages))
+	f.behind++
+	if f.keepsUp() {
+		f.behind = 0
+	}
+	if err == nil && f.behind >= maxIntervalsBehind {
+		f.behind = 0
+		err = f.skipToEnd()
+	}
+	if time.Since(f.checkedAt) < leaderInterval {
+		return err
+	}
+	checked := f.checkPartitions(r)
+	if errors.Is(checked, errRecreated) {
+		f.progress.Messages = nil // they may be of either topic
+	}
+	return cmp.Or(checked, err)
+}
+
+// follow reads for one interval, and leaves its matches in progress: all, or the last that the allowance has room for.
+func (f *follower) follow(parent context.Context) error {
 	ctx, cancel := context.WithTimeout(parent, updateInterval)
 	defer cancel()
 	u := &f.progress
 	u.Messages = nil
-	for before := *u; ctx.Err() == nil && u.Bytes-before.Bytes < tailBytes && u.Scanned-before.Scanned < tailRecords; {
+	room := f.allowance.room()
+	before := *u
+	hasBudget := func() bool {
+		return u.Bytes-before.Bytes < tailBytes && u.Scanned-before.Scanned < tailRecords && len(u.Messages) < tailMessages
+	}
+	for len(f.next) > 0 && ctx.Err() == nil && hasBudget() {
 		records, err := f.poll(ctx)
 		if err != nil && !errors.Is(err, context.DeadlineExceeded) {
-			return false, err
+			return err
 		}
-		if err := f.take(parent, records); err != nil {
-			return false, err
-		}
+		err = f.take(parent, records, room)
 		slices.SortStableFunc(u.Messages, func(a, b *message) int { return cmp.Compare(a.TimestampMs, b.TimestampMs) })
-		u.Messages = lastOf(u.Messages)
+		u.Messages = u.Messages[max(0, len(u.Messages)-room):]
+		if err != nil {
+			return err
+		}
 	}
 	<-ctx.Done()
-	// One fetch can be decoded and waiting without the tail being behind.
+	return parent.Err()
+}
+
+// keepsUp reports whether one interval can read the backlog. One fetch can be decoded and waiting without the tail being behind.
+func (f *follower) keepsUp() bool {
 	var lag int64
-	for _, p := range f.partitions {
+	for p := range f.next {
 		n, _ := f.consumer.CurrentLag(p)
 		lag += n
 	}
-	return lag < tailRecords && lag*(u.Bytes/max(u.Scanned, 1)) < tailBytes, parent.Err()
+	return lag < tailRecords && lag*(f.progress.Bytes/max(f.progress.Scanned, 1)) < tailBytes
 }
 
-// take filters and counts the records of one poll, and adds its last matches to the progress.
-func (f *follower) take(ctx context.Context, records client.Records) error {
+// take filters and counts the records of one poll, and adds its last matches, at most room, to the progress.
+func (f *follower) take(ctx context.Context, records client.Records, room int) error {
 	type passed struct {
 		*client.Record
 		filterResult
@@ -137,18 +179,11 @@ func (f *follower) take(ctx context.Context, records client.Records) error {
 			u.note(&f.tally, record, v)
 		}
 	}
-	for p, next := range records.NextOffsets() {
-		if next.Offset < f.next[p] {
-			f.checkedAt = time.Time{} // the topic may have been created again
-		}
-		u.Absent += next.Offset - f.next[p]
-		f.next[p] = next.Offset
-	}
-	u.Absent = max(u.Absent, 0) // offsets go back after an unclean election
+	f.moveTo(records.NextOffsets())
 	u.Matched += int64(len(matches))
 	slices.SortStableFunc(matches, func(a, b passed) int { return a.Timestamp.Compare(b.Timestamp) })
 	for i, m := range matches {
-		if i >= len(matches)-tailMessages {
+		if i >= len(matches)-room {
 			preview := f.decoder.preview(ctx, m.Record)
 			u.Messages = append(u.Messages, preview)
 			m.filterResult = m.withProblemOf(preview)
@@ -159,47 +194,31 @@ func (f *follower) take(ctx context.Context, records client.Records) error {
 	return f.filter.err()
 }
 
-// checkTopicIfDue notes partitions that have lost their leader, or were added, since the tail began.
-// It fails if the topic has been created again.
-func (f *follower) checkTopicIfDue(r *backend.Request) error {
-	if time.Since(f.checkedAt) < leaderInterval {
-		return nil
-	}
-	t, err := r.Topic(r.Context(), f.topic)
-	f.checkedAt = time.Now()
-	if err != nil {
-		return nil // the last state stays, and the consumer reports what it cannot retry
-	}
-	if t.TopicID != f.metadata.TopicID {
-		return errRecreated
-	}
+// moveTo counts the offsets up to the consumer's new positions as absent.
+func (f *follower) moveTo(positions map[client.TopicPartition]client.OffsetAndMetadata) {
 	u := &f.progress
-	u.Offline = slices.Clone(f.leftOut)
-	for _, p := range t.Partitions {
-		_, followed := f.next[client.TopicPartition{Topic: f.topic, Partition: p.Partition}]
-		added := int(p.Partition) >= len(f.metadata.Partitions)
-		switch {
-		case followed && p.Leader < 0:
-			u.Offline = append(u.Offline, p.Partition)
-		case added && f.Partition == nil && !slices.Contains(u.Unsearched, p.Partition):
-			u.Unsearched = append(u.Unsearched, p.Partition)
+	for p, next := range positions {
+		if next.Offset < f.next[p] {
+			f.checkedAt = time.Time{} // the topic may have been created again
 		}
+		u.Absent += next.Offset - f.next[p]
+		f.next[p] = next.Offset
 	}
-	sorting.Sort(u.Offline)
-	sorting.Sort(u.Unsearched)
-	return nil
+	u.Absent = max(u.Absent, 0) // offsets go back after an unclean election
 }
 
-func lastOf(list []*message) []*message { return list[max(0, len(list)-tailMessages):] }
-
-func (f *follower) skipToEnd(r *backend.Request) error {
-	ends, err := f.consumer.EndOffsets(r.Context(), f.partitions...)
-	if err != nil {
-		return err
+// skipToEnd gives up the backlog that the consumer knows of. It sends no request, so no broker that is down can stop it.
+func (f *follower) skipToEnd() error {
+	for p := range f.next {
+		lag, _ := f.consumer.CurrentLag(p)
+		if lag == 0 {
+			continue
+		}
+		if err := f.consumer.Seek(p, f.next[p]+lag); err != nil {
+			return err
+		}
+		f.progress.Skipped += lag
+		f.next[p] += lag
 	}
-	for p, end := range ends {
-		f.progress.Skipped += max(0, end-f.next[p])
-	}
-	f.next = ends
-	return f.assign(ends)
+	return nil
 }
