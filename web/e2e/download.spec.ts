@@ -29,7 +29,10 @@ test('the JSON download has the lines of consume, which produce writes back', as
     { key: text('avro'), value: { format: 'registry', subject: `${topic}-value`, text: '{"n":9007199254740993}' } },
     { key: text(''), value: text(`${'longer than the list shows '.repeat(400)}end`), headers: repeated },
   ];
-  for (const data of records) await expect(await request.post(`/api/topics/${topic}/records`, { data })).toBeOK();
+  for (const data of records)
+    await expect(
+      await request.post(`/api/topics/${topic}/records`, { data: { ...data, allow: ['keyEncoding', 'valueEncoding'] } }),
+    ).toBeOK();
 
   // The list has the newest record first, and this console may not write.
   await page.goto(`${stack().readOnly}/topics/${topic}`);
@@ -47,7 +50,7 @@ test('the CSV download has the text that is shown', async ({ page, request }) =>
   const topic = unique('flat');
   await createTopic(topic);
   const data = { key: hex('ff00'), value: text('{"n": 1}'), headers: [{ name: 'source', value: text('web') }] };
-  await expect(await request.post(`/api/topics/${topic}/records`, { data })).toBeOK();
+  await expect(await request.post(`/api/topics/${topic}/records`, { data: { ...data, allow: ['keyEncoding', 'valueEncoding'] } })).toBeOK();
   const { timestamp } = JSON.parse(await consume(topic)) as { timestamp: number };
   await page.goto(`/topics/${topic}`);
   await expect(rows(page)).toHaveCount(1);

@@ -19,7 +19,7 @@ async function register(request: APIRequestContext, subject: string, schemaType:
 }
 
 async function write(request: APIRequestContext, topic: string, data: object) {
-  await expect(await request.post(`/api/topics/${topic}/records`, { data })).toBeOK();
+  await expect(await request.post(`/api/topics/${topic}/records`, { data: { ...data, allow: ['keyEncoding', 'valueEncoding'] } })).toBeOK();
 }
 
 /** Returns a record whose key and value are in hex. */

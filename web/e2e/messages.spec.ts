@@ -262,3 +262,24 @@ test('Back closes a record, and a change of tab keeps the search', async ({ page
   for (const name of ['Partitions', 'Messages']) await page.getByRole('main').getByRole('link', { name, exact: true }).click();
   await expect(rows(page)).toHaveText([/pear/]);
 });
+
+test('the form refuses a missing key in plain words, takes 0xff, and asks before it mixes encodings', async ({ page }) => {
+  const topic = unique('compacted');
+  await createTopic(topic, 1, ['--config', 'cleanup.policy=compact']);
+  await produce(topic, ['h:v\ta\t\0\0\0\0\x01\x06framed'], WITH_KEYS);
+  await page.goto(`/topics/${topic}`);
+  await page.getByRole('button', { name: 'Produce', exact: true }).click();
+  const dialog = page.getByRole('dialog');
+  const send = () => dialog.getByRole('button', { name: 'Send' }).click();
+  await dialog.getByLabel('Value format').selectOption('Hex');
+  await dialog.getByLabel('Value', { exact: true }).fill('0xff');
+  await send();
+  await expect(dialog.getByRole('alert')).toContainText('a compacted topic needs a key');
+  await dialog.getByLabel('Key', { exact: true }).fill('b');
+  await send();
+  await expect(dialog.getByRole('alert')).toContainText('recent values have a schema');
+  await dialog.getByLabel('Write the value with this encoding anyway').check();
+  await checkScreen(page, 'produce-refused');
+  await send();
+  await expect(rows(page)).toHaveText([/bffHex/, /a/]);
+});

@@ -1,8 +1,23 @@
 import { useQuery } from '@tanstack/react-query';
 import { Plus, X } from 'lucide-react';
-import { useState } from 'react';
+import { useId, useState } from 'react';
 import { ServiceTopicNotice } from '../topics/shared';
-import { api, ApiError, Button, FormDialog, Notice, Row, SelectField, TextArea, TextField, toast, useSession } from '../ui';
+import {
+  api,
+  ApiError,
+  Button,
+  Checkbox,
+  ErrorNotice,
+  FormDialog,
+  known,
+  Notice,
+  Row,
+  SelectField,
+  TextArea,
+  TextField,
+  toast,
+  useSession,
+} from '../ui';
 import { describe, useDefinitions } from './definitions';
 import { type Draft, framingWarning, type HeaderInput, type Input, isUnchanged, lossOf, resolveKey, toRequest } from './draft';
 import { InputFields, PLAIN_FORMATS } from './InputFields';
@@ -10,6 +25,13 @@ import { InputFields, PLAIN_FORMATS } from './InputFields';
 export { type Draft, emptyDraft } from './draft';
 
 const SUBJECT_NOT_FOUND = 40401;
+
+/** The server's objections to a record that the user can overrule, by their error codes. */
+const OBJECTIONS: Record<number, { name: string; label: string }> = {
+  42201: { name: 'keyEncoding', label: 'Write the key with this encoding anyway' },
+  42202: { name: 'valueEncoding', label: 'Write the value with this encoding anyway' },
+  42203: { name: 'expiry', label: 'Write the record although it expires at once' },
+};
 
 interface Props {
   topic: string;
@@ -36,6 +58,15 @@ function useSubject(subject: string) {
   });
 }
 
+/** Reads which topic has this name. Once that is known, only refetch reads it again. */
+function useDestination(topic: string) {
+  return useQuery({
+    queryKey: ['destination', topic, useId()],
+    queryFn: ({ signal }) => api<{ basis: string }>('GET', `/api/topics/${encodeURIComponent(topic)}/destination`, { signal }),
+    staleTime: 'static',
+  });
+}
+
 function withDefaultFormat(input: Input, subject: string | null | undefined, message: string | undefined, plain: string): Input {
   if (input.format !== '') return input;
   if (subject) return { ...input, format: 'registry' };
@@ -45,6 +76,11 @@ function withDefaultFormat(input: Input, subject: string | null | undefined, mes
 export function ProduceDialog({ topic, partitions, initial, onClose, onProduced }: Props) {
   const [draft, setDraft] = useState(initial);
   const [chosenPartition, setChosenPartition] = useState<string>();
+  // The codes of the objections so far, each with whether the user has overruled it.
+  const [overruled, setOverruled] = useState<Record<number, boolean>>({});
+  const objections = Object.entries(overruled).map(([code, on]) => ({ code, on, ...OBJECTIONS[Number(code)]! }));
+  const destination = useDestination(topic);
+  const basis = known(destination)?.basis;
   const { stored } = useDefinitions(topic);
   const keySubject = useSubject(`${topic}-key`);
   const valueSubject = useSubject(`${topic}-value`);
@@ -72,8 +108,16 @@ export function ProduceDialog({ topic, partitions, initial, onClose, onProduced 
       value: toRequest(value),
       headers: headers.map((header) => ({ ...header, value: toRequest(header.value) })),
       files: [key.format, value.format].includes('protobuf') ? stored?.files : undefined,
+      // "Send anyway" already overrules what the form has warned of.
+      allow: [keyWarning && 'keyEncoding', valueWarning && 'valueEncoding', ...objections.map(({ name, on }) => on && name)].filter(
+        Boolean,
+      ),
     };
-    const at = await api<{ partition: number; offset: number }>('POST', `/api/topics/${encodeURIComponent(topic)}/records`, { body });
+    const path = `/api/topics/${encodeURIComponent(topic)}/records`;
+    const at = await api<{ partition: number; offset: number }>('POST', path, { body, basis }).catch((error: unknown) => {
+      if (error instanceof ApiError && error.code in OBJECTIONS) setOverruled({ ...overruled, [error.code]: false });
+      throw error;
+    });
     toast(`Written to partition ${at.partition} at offset ${at.offset}`);
     onProduced?.();
   }
@@ -81,12 +125,14 @@ export function ProduceDialog({ topic, partitions, initial, onClose, onProduced 
     <FormDialog
       title={`Produce to ${topic}`}
       submit={keyWarning || valueWarning || loses ? 'Send anyway' : 'Send'}
-      disabled={checking}
+      disabled={checking || basis === undefined}
       wide
       onSubmit={submit}
+      onConflict={() => destination.refetch()}
       onClose={onClose}
     >
       <ServiceTopicNotice name={topic}>A record that the service did not write can damage that state.</ServiceTopicNotice>
+      <ErrorNotice error={destination.error} retry={() => void destination.refetch()} />
       {unchecked && (
         <Notice tone="warn" title="The console cannot tell whether this topic has schemas">
           {unchecked.message}
@@ -131,6 +177,9 @@ export function ProduceDialog({ topic, partitions, initial, onClose, onProduced 
           onChange={setChosenPartition}
         />
       </div>
+      {objections.map(({ code, label, on }) => (
+        <Checkbox key={code} label={label} checked={on} onChange={(next) => setOverruled({ ...overruled, [code]: next })} />
+      ))}
     </FormDialog>
   );
 }

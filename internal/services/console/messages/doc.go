@@ -43,5 +43,6 @@
 //	secrets.go    masking Connect's configurations
 //	encode.go     typed text as bytes; examples
 //	hex.go        typed hex
+//	fit.go        whether a new record suits its topic; package topicfit judges
 //	produce.go    writing one record
 package messages

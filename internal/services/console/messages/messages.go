@@ -40,6 +40,7 @@ func Routes() []backend.Route {
 			Params: []httpd.Param{{Name: "keyFormat", Type: "string"}, {Name: "valueFormat", Type: "string"}}},
 		{Method: "POST", Path: base + "records/{partition}/{offset}", Summary: "One whole record, with the formats in the body", Safe: true, Body: formats{}, Response: message{}, Handle: backend.WithBody(readOne)},
 		{Method: "POST", Path: base + "download", Summary: "Whole records as the lines of consume -o json", Safe: true, Streams: true, Body: downloadRequest{}, Handle: backend.WithBody(download)},
+		{Method: "GET", Path: base + "destination", Summary: "The basis for producing a record", Response: destination{}, Handle: getDestination},
 		{Method: "POST", Path: base + "records", Summary: "Produce a record", Change: "Produce", Body: newRecord{}, Response: position{}, Handle: backend.WithBody(produce)},
 		{Method: "POST", Path: "/api/encodings/describe", Summary: "The messages and an example of a schema, or of uploaded Protobuf definitions", Safe: true, Body: encodingQuery{}, Response: encoding{}, Handle: backend.WithBody(describeEncoding)},
 	}

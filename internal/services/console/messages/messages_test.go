@@ -278,7 +278,7 @@ func TestRegistryFormatsAreProducedDecodedAndFiltered(t *testing.T) {
 		check(t, err)
 		check(t, response.Body.Close())
 		text := `{"kind":"` + format + `"}`
-		c.Must("POST", "/api/topics/t/records", object{"key": object{"format": "registry", "subject": format, "text": text}}, nil)
+		c.Must("POST", "/api/topics/t/records", object{"key": object{"format": "registry", "subject": format, "text": text}, "allow": mixedEncodings}, nil)
 		if found := search(t, c, object{"key": text}).Messages; len(found) != 1 || found[0].Key.Format != format {
 			t.Errorf("%s: found %+v", format, found)
 		}

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"barnabas/client"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/formats/protofiles"
@@ -29,6 +31,8 @@ type newRecord struct {
 	} `json:"headers"`
 	// Files are the definitions for the format protobuf.
 	Files []protofiles.File `json:"files"`
+	// Allow overrules objections to the record: keyEncoding, valueEncoding and expiry.
+	Allow []string `json:"allow"`
 }
 
 // rawName is base64 in JSON, with an error that names its field.
@@ -47,9 +51,26 @@ type position struct {
 	Offset    int64 `json:"offset"`
 }
 
+// destination is what the form for producing knows of its topic.
+type destination struct {
+	// Basis changes if the topic is deleted and created again.
+	Basis backend.Basis `json:"basis"`
+}
+
+func getDestination(r *backend.Request) (any, error) {
+	t, err := r.Topic(r.Context(), r.PathValue("topic"))
+	if err != nil {
+		return nil, err
+	}
+	return destination{Basis: backend.BasisOf(t.TopicID)}, nil
+}
+
 func produce(r *backend.Request, given newRecord) (any, error) {
 	t, err := r.Topic(r.Context(), r.PathValue("topic"))
 	if err != nil {
+		return nil, err
+	}
+	if err := r.Require(backend.BasisOf(t.TopicID), "The topic "+*t.Topic+" was deleted and created again. It"); err != nil {
 		return nil, err
 	}
 	if p := given.Partition; p != nil && (*p < 0 || int(*p) >= len(t.Partitions)) {
@@ -64,6 +85,13 @@ func produce(r *backend.Request, given newRecord) (any, error) {
 		return nil, err
 	}
 	record.Topic = *t.Topic
+	if err := fitToTopic(r, &record, len(t.Partitions), given.Allow); err != nil {
+		return nil, err
+	}
+	return write(r, record)
+}
+
+func write(r *backend.Request, record client.ProducerRecord) (any, error) {
 	producer, err := r.NewProducer()
 	if err != nil {
 		return nil, err
@@ -72,6 +100,10 @@ func produce(r *backend.Request, given newRecord) (any, error) {
 	_ = producer.CloseContext(r.Context()) // the outcome of its only record is known
 	if errors.Is(err, context.DeadlineExceeded) {
 		return nil, httpd.Errorf(503, "The record was not acknowledged in time. It may have been written, so look for it before you send it again.")
+	}
+	// A user who may not read the topic's configuration learns of compaction only here.
+	if record.Key == nil && errors.Is(err, kerr.InvalidRecord) {
+		return nil, httpd.Errorf(400, "The broker has refused the record, probably because %s", keyRequired)
 	}
 	return position{Partition: written.Partition, Offset: written.Offset}, err
 }

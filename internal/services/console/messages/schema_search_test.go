@@ -40,7 +40,7 @@ func TestExactJSONFindsAProtobufKeyInEverySpelling(t *testing.T) {
 		"22020807 2a0408021001 2a0408011001 3202fbff 3a020801 4dcdcccc3d",
 	} {
 		c.produce(object{"key": hexInput("00000000%02x 0202 %s", id, payload)}, nil)
-		c.produce(object{"key": hexInput("%s", payload)}, nil)
+		c.produce(object{"key": hexInput("%s", payload), "allow": mixedEncodings}, nil)
 	}
 	uploaded := object{"files": []object{{"name": "shop.proto", "content": []byte(orderProto)}}, "keyMessage": "shop.Key"}
 	findsKeys(t, c, object{"protobuf": uploaded}, map[string]string{
@@ -67,9 +67,9 @@ func TestExactJSONIsReadWithTheSchemaOfEachKey(t *testing.T) {
 	first, _ := c.register("t-key", "AVRO", `{"type":"record","name":"K","fields":[`+fields+`]}`)
 	second, _ := c.register("t-key", "AVRO", `{"type":"record","name":"K","fields":[`+fields+`,{"name":"shard","type":"int","default":3}]}`)
 	c.produce(object{"key": hexInput("00000000%02x 02 00", first)}, nil)
-	c.produce(object{"key": hexInput("00000000%02x 02 00 06", second)}, nil)
-	c.produce(object{"key": hexInput("00000000%02x 02 020261 06", second)}, nil)
-	c.produce(object{"key": object{"format": "json", "text": `{"day":"1"}`}}, nil)
+	c.produce(object{"key": hexInput("00000000%02x 02 00 06", second), "allow": mixedEncodings}, nil)
+	c.produce(object{"key": hexInput("00000000%02x 02 020261 06", second), "allow": mixedEncodings}, nil)
+	c.produce(object{"key": object{"format": "json", "text": `{"day":"1"}`}, "allow": mixedEncodings}, nil)
 	findsKeys(t, c, object{}, map[string]string{
 		`{"day":1}`:                       "[0 1]",
 		`{"day":"1970-01-02"}`:            "[0 1]",

@@ -94,7 +94,7 @@ func TestExpressionsAndExactKeysWorkOnEverySchemaFormat(t *testing.T) {
 		check(t, response.Body.Close())
 		for _, text := range []string{`{"id":9007199254740993,"amount":"12345678901234567.01"}`, `{"id":9007199254740992,"amount":"12345678901234567.02"}`} {
 			part := object{"format": "registry", "subject": subject, "text": text}
-			c.Must("POST", "/api/topics/t/records", object{"key": part, "value": part}, nil)
+			c.Must("POST", "/api/topics/t/records", object{"key": part, "value": part, "allow": mixedEncodings}, nil)
 		}
 	}
 	var found report
