@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Page } from '@playwright/test';
 import { checkScreen, cli, createTopic, expect, produce, stack, startCli, test, unique } from './harness';
-import { startConsole, stop } from './processes';
+import { serve, startConsole, stop } from './processes';
 
 const progress = (page: Page) => page.getByTestId('scan-progress');
 const markers = (page: Page) => page.locator('tr.marker');
@@ -66,20 +66,21 @@ test('a tail shows each record once through a broken connection', async ({ page 
   const topic = unique('broken');
   await createTopic(topic);
   const args = ['--bootstrap-server', stack().bootstrap];
-  let server = await startConsole(args);
+  const first = await startConsole(args);
+  let { child } = first;
   try {
-    await openTail(page, topic, server.url);
+    await openTail(page, topic, first.url);
     for (const [round, signal] of (['SIGKILL', 'SIGTERM'] as const).entries()) {
       await produce(topic, numbers(200 * round, 200 * round + 100));
-      server.child.kill(signal);
-      await stop(server.child);
+      child.kill(signal);
+      await stop(child);
       await expect(progress(page)).toContainText('Reconnecting');
       await produce(topic, numbers(200 * round + 100, 200 * round + 200));
-      server = await startConsole([...args, '--listen', new URL(server.url).host]);
+      ({ child } = await serve(['console', ...args, '--listen', new URL(first.url).host], /is ready at/));
       await expectEachOnce(page, 200 * round + 200);
     }
   } finally {
-    await stop(server.child);
+    await stop(child);
   }
 });
 
