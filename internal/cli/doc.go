@@ -17,6 +17,7 @@
 //	options/         command lines of the tools that Apache Kafka parses with joptsimple
 //	argparse/        and of those that it parses with argparse4j
 //	completion/      completion for bash, zsh and fish, from the same tables
+//	pipeout/         whether the reader of a pipe has taken the output that a consumer commits
 //	progress/        a status line on a terminal during a slow command
 //	levels/          feature levels of releases, for the tools storage and features
 package cli

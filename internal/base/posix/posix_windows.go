@@ -38,10 +38,19 @@ type pipe struct{ file *os.File }
 
 func (p pipe) Write(b []byte) (int, error) {
 	n, err := p.file.Write(b)
+	return n, p.translate(err)
+}
+
+func (p pipe) Stat() (fs.FileInfo, error) { return p.file.Stat() }
+
+// Sync blocks until the reader has emptied the pipe.
+func (p pipe) Sync() error { return p.translate(p.file.Sync()) }
+
+func (p pipe) translate(err error) error {
 	if errors.Is(err, windows.ERROR_NO_DATA) || errors.Is(err, windows.ERROR_BROKEN_PIPE) || errors.Is(err, windows.ERROR_PIPE_NOT_CONNECTED) {
-		err = &fs.PathError{Op: "write", Path: p.file.Name(), Err: syscall.EPIPE}
+		return &fs.PathError{Op: "write", Path: p.file.Name(), Err: syscall.EPIPE}
 	}
-	return n, err
+	return err
 }
 
 // FileStat has the fields that callers read. Fstat sets only Size.

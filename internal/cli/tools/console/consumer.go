@@ -1,19 +1,21 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"syscall"
+	"strings"
 	"time"
 
 	"barnabas/client"
 	"barnabas/internal/cli/options"
+	"barnabas/internal/cli/pipeout"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/protocol/kafka"
 )
 
 // Consumer is kafka-console-consumer. Without --partition it reads as a member of a group.
-// It commits only records that it has written to standard output.
+// It commits only records that it has written to standard output, and that the reader of a pipe has taken.
 func Consumer(args []string, o tool.IO) int {
 	set := ConsumerOptions()
 	if done, exit := tool.Parse(set, args, o); done {
@@ -69,6 +71,10 @@ func newReceiver(set *options.Set, o tool.IO) (*receiver, error) {
 	props, err := consumerProperties(set)
 	if err != nil {
 		return nil, err
+	}
+	if pipeout.IsPipe(o.Stdout) && !strings.EqualFold(props["enable.auto.commit"], "false") {
+		r.printer.confirmOutput()
+		props["max.poll.interval.ms"] = cmp.Or(props["max.poll.interval.ms"], pipeout.MaxPollIntervalMs)
 	}
 	r.consumer, err = tool.OpenConsumer(o, props)
 	return r, err
@@ -141,8 +147,9 @@ func (r *receiver) run() error {
 		}
 		before := r.printer.count
 		err = r.printer.print(records, r.limit)
+		err = cmp.Or(err, r.printer.confirm(before))
 		seekErr := tool.SeekBack(r.consumer, records, int(r.printer.count-before))
-		if errors.Is(err, syscall.EPIPE) {
+		if isOrdinaryEnd(err) {
 			return seekErr
 		}
 		if err := errors.Join(err, seekErr); err != nil {

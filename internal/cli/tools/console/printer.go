@@ -1,11 +1,14 @@
 package console
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"syscall"
 
 	"barnabas/client"
+	"barnabas/internal/cli/pipeout"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/formats/registryclient"
 )
@@ -17,6 +20,7 @@ const flushSize = 64 << 10
 // only they may be committed.
 type printer struct {
 	o          tool.IO
+	confirming *pipeout.Writer // o.Stdout, or nil if nothing is committed
 	format     formatter
 	skipErrors bool
 	count      int64 // records written or skipped
@@ -67,4 +71,27 @@ func (p *printer) flush() (err error) {
 		return fmt.Errorf("cannot write to standard output: %w", err)
 	}
 	return nil
+}
+
+// confirmOutput must precede the printing of records that will be committed or acknowledged.
+func (p *printer) confirmOutput() {
+	p.confirming = pipeout.New(p.o.Stdout)
+	p.o.Stdout = p.confirming
+}
+
+// confirm waits until the reader of a pipe has taken the output. If it does not, count returns to confirmed.
+func (p *printer) confirm(confirmed int64) error {
+	if p.confirming == nil {
+		return nil
+	}
+	err := p.confirming.Confirm(p.o.Context)
+	if err != nil {
+		p.count = confirmed
+	}
+	return err
+}
+
+// isOrdinaryEnd reports whether printing has stopped because of a closed pipe or an interrupt.
+func isOrdinaryEnd(err error) bool {
+	return errors.Is(err, syscall.EPIPE) || errors.Is(err, context.Canceled)
 }

@@ -1,18 +1,19 @@
 package console
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"syscall"
 
 	"barnabas/client"
 	"barnabas/internal/cli/options"
+	"barnabas/internal/cli/pipeout"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/formats/registryclient"
 )
 
 // ShareConsumer is kafka-console-share-consumer. It acknowledges a record only after it has written
-// all of it to standard output. When it ends, for whatever reason, it releases the others.
+// all of it to standard output, and the reader of a pipe has taken it. When it ends, for whatever reason, it releases the others.
 func ShareConsumer(args []string, o tool.IO) int {
 	set := ShareConsumerOptions()
 	if done, exit := tool.Parse(set, args, o); done {
@@ -76,6 +77,12 @@ func newShareReceiver(set *options.Set, o tool.IO) (*shareReceiver, error) {
 	if err != nil {
 		return nil, err
 	}
+	wanted := r.limit
+	if pipeout.IsPipe(o.Stdout) {
+		r.printer.confirmOutput()
+		wanted = 1 // The reader may leave after any record, or take so long that the locks of the others expire.
+	}
+	limitAcquisition(props, wanted)
 	r.printer.format, err = formatterOf(set, o)
 	if err != nil {
 		return nil, err
@@ -93,7 +100,7 @@ func (r *shareReceiver) run() error {
 			return nil
 		}
 		err := r.print(records[:min(int64(len(records)), r.limit-r.printer.count)])
-		if errors.Is(err, syscall.EPIPE) {
+		if isOrdinaryEnd(err) {
 			return nil
 		} else if err != nil {
 			return err
@@ -163,6 +170,7 @@ func (r *shareReceiver) excuse(record *client.Record, cause error) error {
 func (r *shareReceiver) flush() error {
 	before := r.printer.count
 	err := r.printer.flush()
+	err = cmp.Or(err, r.printer.confirm(before))
 	written := r.buffered[:r.printer.count-before]
 	for _, b := range written {
 		err = errors.Join(err, b.acknowledge(b.record))

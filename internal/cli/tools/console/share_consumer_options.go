@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -63,11 +64,15 @@ func shareConsumerProperties(set *options.Set) (map[string]string, error) {
 	props["group.id"] = cmp.Or(append(groups, "console-share-consumer")...)
 	props["client.id"] = cmp.Or(props["client.id"], "console-share-consumer")
 	props["bootstrap.servers"] = set.Get("bootstrap-server")
-	// A record that is acquired and not printed uses up one of its deliveries. With whole batches,
-	// five runs of --max-messages 1 would archive records that nobody has seen.
-	if limit, _, _ := set.Int("max-messages", 32); limit > 0 { // The caller checks the number.
-		props["share.acquire.mode"] = cmp.Or(props["share.acquire.mode"], "record_limit")
-		props["max.poll.records"] = cmp.Or(props["max.poll.records"], strconv.FormatInt(min(limit, defaultMaxPollRecords), 10))
-	}
 	return props, nil
+}
+
+// limitAcquisition keeps the consumer from acquiring more records than are wanted, unless the user's properties say
+// otherwise. A record that is acquired and not printed uses up one of its deliveries. With whole batches, five runs
+// of --max-messages 1 would archive records that nobody has seen.
+func limitAcquisition(props map[string]string, wanted int64) {
+	if wanted > 0 && wanted < math.MaxInt64 {
+		props["share.acquire.mode"] = cmp.Or(props["share.acquire.mode"], "record_limit")
+		props["max.poll.records"] = cmp.Or(props["max.poll.records"], strconv.FormatInt(min(wanted, defaultMaxPollRecords), 10))
+	}
 }
