@@ -8,6 +8,7 @@ import (
 	"math"
 
 	"barnabas/client"
+	"barnabas/internal/cli/pipeout"
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/recordtext"
@@ -19,7 +20,8 @@ func Command() short.Command {
 		Name:  "consume",
 		About: "print the records of a topic",
 		Help: "Reads a topic from its start to its end, and prints each value on a line. Avro, Protobuf, JSON Schema and MessagePack are shown as JSON, " +
-			"and other binary data as hex. With -o json, a line has the whole record, and barnabas produce reads it without loss.",
+			"and other binary data as hex. With -o json, a line has the whole record, and barnabas produce reads it without loss.\n\n" +
+			"In a pipe or a file, it stops before a value that it would print as null, as hex digits or with escapes, unless -o or --template chooses the output.",
 		Examples: []string{
 			"barnabas consume orders --last 10",
 			"barnabas consume orders --since 10m --follow",
@@ -31,8 +33,8 @@ func Command() short.Command {
 			{Name: "follow", Letter: "f", Help: "Wait for new records at the end."},
 			{Name: "last", Value: "N", Help: "Start with the newest N records of the topic that pass the filter. With --follow, 0 prints only new ones."},
 			{Name: "since", Value: "TIME", Help: "Start at a time such as 2027-01-02T08:00, or a duration ago such as 10m or 3d."},
-			{Name: "until", Value: "TIME", Help: "End before a time."},
-			{Name: "full-scan", Help: "Read whole partitions to find the records of --since and --until, for timestamps that are not in order."},
+			{Name: "until", Value: "TIME", Help: "Print only the records from before a time. Without --group, each partition is still read to its end."},
+			{Name: "full-scan", Help: "Read each partition from its start, without asking the broker for the offset of --since."},
 			{Name: "offset", Value: "N", Help: "Start at this offset of each partition."},
 			{Name: "partition", Letter: "p", Value: "N", Many: true, Help: "Read only this partition, or a list such as 0,2."},
 			{Name: "max", Letter: "n", Value: "N", Help: "Stop after N records."},
@@ -111,10 +113,6 @@ func run(c *short.Call) error {
 	}
 	p.period = times
 	err = printSpans(c, s, p, wanted, spans)
-	// Nothing is missing if -n has its records, or for a group, whose next run continues at the end of the spans.
-	if err == nil && p.left > 0 && !c.Has("group") {
-		times.lookAhead(s, spans)
-	}
 	return errors.Join(err, p.finish())
 }
 
@@ -125,14 +123,14 @@ func printSpans(c *short.Call, s *scanner, p *printer, wanted selection, spans s
 			return err
 		}
 		err = visitEntries(s, newest, p.print)
-		if err := cmp.Or(p.flush(), err); err != nil || p.left == 0 {
+		if err := cmp.Or(p.flush(), err); err != nil || p.left == 0 || p.hasRefused() {
 			return err
 		}
 		for partition, sp := range spans {
 			spans[partition] = span{from: sp.to, to: sp.to}
 		}
 	}
-	job := scan{spans: spans, visit: p.visit, flush: p.flush}
+	job := scan{spans: spans, visit: p.visit, refused: p.hasRefused, flush: p.flush}
 	if c.Has("follow") {
 		job.addsPartitions = wanted.partitions == nil
 		for partition, sp := range spans {
@@ -155,6 +153,10 @@ func openConsumer(c *short.Call) (*client.Consumer, error) {
 	}
 	if c.Has("follow") {
 		properties["fetch.max.wait.ms"] = "200"
+	}
+	if c.Has("group") && pipeout.IsPipe(c.Stdout) {
+		properties["max.poll.records"] = "1000" // the most that is printed again if the reader leaves
+		properties["max.poll.interval.ms"] = pipeout.MaxPollIntervalMs
 	}
 	given, err := c.ClientProperties()
 	if err != nil {

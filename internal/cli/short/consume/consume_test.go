@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/short/consume"
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/cli/tooltest"
 	"barnabas/internal/testnode"
 	"barnabas/kafkatest"
 )
@@ -276,11 +277,29 @@ func TestAGroupCommitsOnlyWhatWasPrinted(t *testing.T) {
 	c.expect("a b c", "-g", "other")
 }
 
+func TestAGroupCommitsOnlyWhatTheReaderOfItsPipeHasTaken(t *testing.T) {
+	c := start(t, 1)
+	for i := range 100 {
+		c.write(0, 1, fmt.Sprint(i))
+	}
+	for _, test := range []struct {
+		reader, printed string
+		committed       int64
+	}{{reader: "head -1", printed: "0\n"}, {reader: "tail -1", printed: "99\n", committed: 100}} {
+		pipe, printed := tooltest.PipeTo(t, test.reader)
+		stderr, _ := c.runTo(testwait.Context(t), pipe, "t", "-g", "g")
+		committed := must(c.admin.ListConsumerGroupOffsets(t.Context(), "g"))[client.TopicPartition{Topic: "t"}].Offset
+		if printed() != test.printed || committed != test.committed || stderr != "" {
+			t.Errorf("%s: printed %q and committed %d: %s", test.reader, printed(), committed, stderr)
+		}
+	}
+}
+
 func TestProblemsAreReported(t *testing.T) {
 	c := startWithAutoCreation(t)
 	c.write(0, 1, "\x00\x00\x00\x00\x01a")
 	c.write(0, 1, "\u009b2J\n")
-	if stderr := c.expect(`000000000161 \u009B2J\n`); !strings.Contains(stderr, "Offset 0 of partition 0 is not decoded") {
+	if stderr := c.expect(`000000000161 \u009B2J\n`, "-o", "text"); !strings.Contains(stderr, "Offset 0 of partition 0 is not decoded") {
 		t.Errorf("no warning: %q", stderr)
 	}
 	for _, test := range []struct {

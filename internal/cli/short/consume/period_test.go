@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/client"
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/short"
 )
@@ -28,32 +29,32 @@ func withTimes(line string) []string {
 	return args
 }
 
-func TestAPeriodHasOnlyItsRecordsAndWarnsOfDisorder(t *testing.T) {
-	c := start(t, 2)
+func TestAPeriodHasAllItsRecordsAndNoOthers(t *testing.T) {
+	c := start(t, 3)
 	c.writeSeconds(0, 1, 4, 7, 2, 5, 8, 3, 6, 9) // a copy of three partitions
 	c.writeSeconds(1, 1, 2, 3, 4)
-	const leftOut, missing = "are left out", "--full-scan finds"
-	for _, test := range []struct{ args, stdout, warning string }{
-		{args: "-p 0 --since @6", stdout: "7 8 6 9", warning: leftOut},
-		{args: "-p 0 --since @6 -n 2", stdout: "7 8", warning: leftOut},
-		{args: "-p 0 --since @6 --last 3", stdout: "8 6 9", warning: leftOut},
-		{args: "-p 0 --since @6 --until @9", stdout: "7 8 6", warning: missing},
-		// The offsets of these periods have nothing unusual, or no records at all.
-		{args: "-p 0 --since @4 --until @7", stdout: "4", warning: missing},
-		{args: "-p 0 --since @5 --until @7", stdout: "", warning: missing},
-		{args: "-p 0 --until @3 --last 5", stdout: "1", warning: missing},
-		{args: "-p 0 --until @7 -n 1", stdout: "1"},
-
-		{args: "-p 0 --since @4 --until @7 --full-scan", stdout: "4 5 6"},
-		{args: "-p 0 --since @4 --until @7 --full-scan -n 2", stdout: "4 5"},
-		{args: "-p 0 --since @4 --until @7 --full-scan --last 2", stdout: "5 6"},
-		{args: "-p 0 --until @4 --offset 1 --full-scan", stdout: "2 3"},
-		{args: "-p 1 --since @2 --until @4", stdout: "2 3"},
+	for range 15_000 {
+		c.producer.Send(t.Context(), client.ProducerRecord{Topic: "t", Partition: new(int32(2)), Timestamp: time.Unix(9, 0), Value: []byte("9")}, nil)
+	}
+	c.writeSeconds(2, 5)
+	for args, want := range map[string]string{
+		"-p 0 --since @6":                        "7 8 6 9",
+		"-p 0 --since @6 -n 2":                   "7 8",
+		"-p 0 --since @6 --last 3":               "8 6 9",
+		"-p 0 --since @6 --until @9":             "7 8 6",
+		"-p 0 --since @4 --until @7":             "4 5 6",
+		"-p 0 --since @5 --until @7":             "5 6",
+		"-p 0 --until @3 --last 5":               "1 2",
+		"-p 0 --until @7 -n 1":                   "1",
+		"-p 0 --since @4 --until @7 -n 2":        "4 5",
+		"-p 0 --since @4 --until @7 --last 2":    "5 6",
+		"-p 0 --since @4 --until @7 --full-scan": "4 5 6",
+		"-p 0 --until @4 --offset 1":             "2 3",
+		"-p 1 --since @2 --until @4":             "2 3",
+		"-p 2 --since @4 --until @7":             "5",
 	} {
-		stderr := c.expect(test.stdout, withTimes(test.args)...)
-		warnings := min(len(test.warning), 1)
-		if strings.Count(stderr, "partition 0 are not in order") != warnings || strings.Count(stderr, "\n") != warnings || !strings.Contains(stderr, test.warning) {
-			t.Errorf("%s: the warning is %q, want %q", test.args, stderr, test.warning)
+		if stderr := c.expect(want, withTimes(args)...); stderr != "" {
+			t.Errorf("%s: %s", args, stderr)
 		}
 	}
 	for _, args := range []string{"t --full-scan", "t --full-scan --until @4 -g g"} {

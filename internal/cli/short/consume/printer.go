@@ -6,6 +6,7 @@ import (
 	"math"
 
 	"barnabas/client"
+	"barnabas/internal/cli/pipeout"
 	"barnabas/internal/cli/progress"
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/tool"
@@ -33,6 +34,10 @@ type printer struct {
 	standIns  standIns
 	buffer    []byte
 	err       error // of writing
+	// confirming is Stdout for a group, and otherwise nil.
+	confirming *pipeout.Writer
+	// refusal says why the output ends before a record.
+	refusal error
 
 	// undecoded records were printed as text or hex. The filter could not examine the unexamined ones, and was
 	// neither true nor false for the undecided ones, as for a tombstone, which has no fields.
@@ -41,6 +46,12 @@ type printer struct {
 
 func newPrinter(c *short.Call) (_ *printer, err error) {
 	p := &printer{IO: c.IO, lineEnd: "\n", left: math.MaxInt64}
+	p.standIns.searching = !progress.IsTerminal(c.Stdout)
+	p.standIns.refuses = !c.Has("output") && !c.Has("template") && c.Get("value-format") == "auto"
+	if c.Has("group") {
+		p.confirming = pipeout.New(c.Stdout)
+		p.Stdout = p.confirming
+	}
 	if c.Has("max") {
 		p.left, err = c.Int("max", 1, math.MaxInt64)
 		if err != nil {
@@ -81,7 +92,6 @@ func newPrinter(c *short.Call) (_ *printer, err error) {
 
 // useTemplate makes the printer write text, which unlike JSON lines and raw bytes can have stand-ins.
 func (p *printer) useTemplate(t template) {
-	p.standIns.searching = !progress.IsTerminal(p.Stdout)
 	p.format = func(dst []byte, c *recordtext.Candidate) []byte { return t.append(dst, c, &p.standIns) }
 }
 
@@ -105,7 +115,21 @@ func newDecoder(c *short.Call, registry *registryclient.Client) (*recordtext.Dec
 }
 
 // visit prints a record if it matches, and returns false once no more are wanted.
-func (p *printer) visit(r *client.Record) (more bool) { return !p.matches(r) || p.print(r) }
+func (p *printer) visit(r *client.Record) (more bool) {
+	if p.matches(r) {
+		return p.print(r)
+	}
+	if p.confirming != nil && p.unexamined > 0 {
+		p.refuse(r, "it may match the filter, and the group would commit past it", "--registry or --value-format may decode it. Without --filter, -n 1 prints and commits it.")
+	}
+	return !p.hasRefused()
+}
+
+func (p *printer) refuse(r *client.Record, reason, hint string) {
+	p.refusal = tool.WithHint(fmt.Errorf("stopped before offset %d of partition %d: %s", r.Offset, r.Partition, reason), "%s", hint)
+}
+
+func (p *printer) hasRefused() bool { return p.refusal != nil }
 
 func (p *printer) matches(r *client.Record) bool {
 	if !p.period.includes(r) {
@@ -130,16 +154,23 @@ func (p *printer) matches(r *client.Record) bool {
 
 func (p *printer) print(r *client.Record) (more bool) {
 	p.candidate = p.decoder.Candidate(p.Context, r)
+	start := len(p.buffer)
 	p.buffer = append(p.format(p.buffer, &p.candidate), p.lineEnd...)
 	if p.candidate.Undecoded != nil {
 		p.note(&p.undecoded, "is not decoded", p.candidate.Undecoded)
+	}
+	if p.standIns.placeholder != "" {
+		p.buffer = p.buffer[:start]
+		p.refuse(r, "it has a value that is "+p.standIns.placeholder+", and a program could not tell that from the stored bytes",
+			"-o json prints whole records without loss, and -o text prints such values as on a terminal.")
+		return false
 	}
 	if p.standIns.found != "" {
 		p.Warnf("Offset %d of partition %d %s. To copy records unchanged, use -o json.", r.Offset, r.Partition, p.standIns.found)
 		p.standIns.found = ""
 	}
 	p.left--
-	if len(p.buffer) >= bufferBytes && p.flush() != nil {
+	if len(p.buffer) >= bufferBytes && p.write() != nil {
 		return false
 	}
 	return p.left > 0
@@ -153,8 +184,16 @@ func (p *printer) note(count *int64, what string, reason error) {
 	}
 }
 
-// flush writes the buffer. After a failure it only returns that again.
+// flush writes the buffer. For a group it then waits until the reader of a pipe has taken it (invariant 2).
 func (p *printer) flush() error {
+	if err := p.write(); err != nil || p.confirming == nil {
+		return err
+	}
+	return p.confirming.Confirm(p.Context)
+}
+
+// write writes the buffer. After a failure it only returns that again.
+func (p *printer) write() error {
 	if p.err == nil && len(p.buffer) > 0 {
 		_, p.err = p.Stdout.Write(p.buffer)
 	}
@@ -162,7 +201,7 @@ func (p *printer) flush() error {
 	return p.err
 }
 
-// finish reports the problems. It fails if the output may lack records that match the filter.
+// finish reports the problems. It fails if the output has ended early, or may lack records that match the filter.
 func (p *printer) finish() error {
 	if p.undecoded > 1 {
 		p.Warnf("%d records were not decoded, and are shown as text or hex.", p.undecoded)
@@ -173,8 +212,8 @@ func (p *printer) finish() error {
 	if p.undecided > 1 {
 		p.Warnf("The filter was neither true nor false for %d records, which are left out.", p.undecided)
 	}
-	if p.unexamined > 0 {
+	if p.refusal == nil && p.unexamined > 0 {
 		return fmt.Errorf("the output may be incomplete: the filter could not examine %d of the records", p.unexamined)
 	}
-	return nil
+	return p.refusal
 }

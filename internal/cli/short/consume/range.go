@@ -85,9 +85,12 @@ func (s selection) find(c *short.Call, admin *tool.Admin, sc *scanner) (spans, *
 	if err != nil {
 		return nil, nil, err
 	}
-	times := newPeriod(s, ends, c.Warnf)
+	times := newPeriod(s, ends)
 	if s.fullScan {
 		s.since = time.Time{}
+	}
+	// A group stops at the first record that is too new, since it would commit past those that it has not printed.
+	if !c.Has("group") {
 		s.until = time.Time{}
 	}
 	since, err := offsetsAt(sc, s.since, starts, ends)

@@ -33,6 +33,8 @@ type scan struct {
 	addsPartitions bool
 	// visit returns false to end the scan.
 	visit func(*client.Record) (more bool)
+	// refused, if not nil, reports whether visit has ended the scan before its record and not after it.
+	refused func() bool
 	// flush, if not nil, is called after the records of each poll.
 	flush func() error
 }
@@ -114,11 +116,14 @@ func (job scan) take(records client.Records) (reached client.Offsets, more bool)
 	for p, list := range records.Partitions() {
 		end := job.spans[p].to
 		for _, r := range list {
-			if !more || r.Offset >= end {
+			isWanted := more && r.Offset < end
+			if isWanted {
+				more = job.visit(r)
+			}
+			if !isWanted || (!more && job.refused != nil && job.refused()) {
 				reached[p] = client.At(r.Offset)
 				break
 			}
-			more = job.visit(r)
 		}
 	}
 	return reached, more

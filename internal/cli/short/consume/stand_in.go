@@ -2,6 +2,7 @@ package consume
 
 import (
 	"bytes"
+	"encoding/json"
 
 	"barnabas/internal/clientkit/recordline"
 	"barnabas/internal/clientkit/recordtext"
@@ -10,32 +11,46 @@ import (
 // standIns finds the first text that is printed in place of stored bytes (invariant 3). A program that reads the
 // output, such as produce, cannot tell the word null from a tombstone, or hex digits from the bytes they show.
 type standIns struct {
-	// searching is false for a terminal, for output that is exact, and after the first stand-in.
+	// searching is false for a terminal.
 	searching bool
-	// found completes a sentence about the record with the first stand-in. The printer clears it.
-	found string
+	// refuses is set unless an option has chosen the text.
+	refuses bool
+	// placeholder describes a stand-in that is refused. Decoded data is none, since it still says what is stored.
+	placeholder string
+	// found completes a sentence about the record with the first other stand-in. The printer clears it.
+	found    string
+	hasNoted bool
 }
 
 // appendText appends the text of stored bytes, and notes if it differs from them. part names them for the user.
 func (s *standIns) appendText(dst []byte, part string, d recordtext.Decoded, stored []byte) []byte {
 	start := len(dst)
 	dst = recordline.AppendText(dst, d)
-	if s.searching && (d.Format == "null" || !bytes.Equal(dst[start:], stored)) {
+	switch {
+	case !s.searching, d.Format != "null" && bytes.Equal(dst[start:], stored):
+	case s.refuses && isPlaceholder(d.Format, stored):
+		s.placeholder = describeStandIn(d.Format)
+	case !s.hasNoted:
 		s.note("has " + part + " that is " + describeStandIn(d.Format))
 	}
 	return dst
 }
 
+// isPlaceholder is for text that differs from the stored bytes. JSON means the same on one line.
+func isPlaceholder(format string, stored []byte) bool {
+	return format == "null" || format == "hex" || (format == "text" && !json.Valid(stored))
+}
+
 // checkLine notes a blank line, which produce skips, or with -Z takes for a tombstone if it is empty.
 func (s *standIns) checkLine(line []byte) {
-	if s.searching && len(bytes.TrimSpace(line)) == 0 {
+	if s.searching && !s.hasNoted && len(bytes.TrimSpace(line)) == 0 {
 		s.note("is printed as a blank line, which produce skips")
 	}
 }
 
 func (s *standIns) note(what string) {
 	s.found = what
-	s.searching = false
+	s.hasNoted = true
 }
 
 func describeStandIn(format string) string {
