@@ -18,7 +18,8 @@ func Command() short.Command {
 		About: "write lines to a topic",
 		Help: "Writes each line of a file, or of standard input, as a record. If the registry has the subject TOPIC-value or TOPIC-key, values or keys are " +
 			"JSON, and are encoded with its latest schema. The output of barnabas consume -o json is recognized, and written without loss.\n\n" +
-			"If you may read the topic, a warning says when its recent records have another partitioner, encoding or key schema.\n\n" +
+			"If you may read the topic, keys follow the partitioner of its recent records. The command stops at a line that has another encoding than those, " +
+			"that may miss the partition of its key, or that retention would delete at once, and names the option that decides.\n\n" +
 			"A line that is not stored is named by its number, the others are still written, and the exit code is 1.",
 		Examples: []string{
 			"echo hello | barnabas produce greetings -k en -H source=shell",
@@ -36,12 +37,13 @@ func Command() short.Command {
 			{Name: "header", Letter: "H", Value: "NAME=VALUE", Many: true, Help: "A header for every record. Without an equals sign, NAME:VALUE works too."},
 			{Name: "header-separator", Value: "TEXT", Help: "The name of each --header ends where this text first occurs."},
 			{Name: "tombstone", Letter: "Z", Help: "An empty value in text is null. Without this option, an empty line is skipped."},
-			{Name: "partition", Letter: "p", Value: "N", Help: "The partition of all records, or auto to let the key decide even if a line names a partition."},
+			{Name: "partition", Letter: "p", Value: "N", Help: "The partition of all records. For lines that name a partition, auto lets the key decide, and keep takes theirs even if it does not suit the key."},
 			{Name: "partitioner", Value: "CLIENT", Choices: []string{string(partitioner.Java), string(partitioner.Librdkafka), string(partitioner.Sarama)},
-				Help: "Put each key in the partition that this client chooses by default. kcat and Confluent's Python, Go and .NET clients use librdkafka. The default is java."},
+				Help: "Put each key in the partition that this client chooses by default. kcat and Confluent's Python, Go and .NET clients use librdkafka. The default is that of the topic's recent keys, or else java."},
 			{Name: "now", Help: "Give the records the current time, even if a line has a timestamp."},
+			{Name: "allow-expired", Help: "Write records whose timestamps are older than the topic's retention."},
 			{Name: "schema", Value: "SCHEMA", Default: recordline.Auto, Kind: short.Subject,
-				Help: "The schema of the values: auto, none, latest (of the topic's subject, even if a line names an id), an id, or a subject."},
+				Help: "The schema of the values: auto, none, latest (of the topic's subject, even if a line names an id), an id, or a subject. If it is given, the values may differ from the topic's recent ones."},
 			{Name: "key-schema", Value: "SCHEMA", Default: recordline.Auto, Kind: short.Subject, Help: "The same for the keys."},
 			{Name: "schemas-from", Value: "SOURCE", Kind: short.Profile,
 				Help: "Register the schemas of JSON lines that the topic's subjects lack. SOURCE is the profile, or the URL, of the registry that the lines come from."},
@@ -92,7 +94,7 @@ func send(c *short.Call, p *parser, input io.Reader) error {
 		return err
 	}
 	s := &sender{IO: c.IO, producer: producer, parser: p, oversized: oversized, failures: failures{io: c.IO}}
-	source := &interruptible{ctx: c.Context, source: input}
+	source := &interruptible{ctx: c.Context, source: input, paused: s.sendHeld}
 	if p.input == "raw" {
 		return s.finish(s.sendWhole(source))
 	}

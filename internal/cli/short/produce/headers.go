@@ -24,8 +24,7 @@ func parseHeaders(c *short.Call) (headers []client.Header, err error) {
 		}
 		// ns:name=value and trace:abc== have the same shape, and only the user knows which is meant.
 		if other, _, ambiguous := strings.Cut(name, ":"); ambiguous && other != "" && chosen == "" {
-			c.Warnf("A header is written with the name %q and the value %q. If its name is %q, add --header-separator ':'. If this is right, add --header-separator '='.",
-				name, value, other)
+			return nil, short.Usagef("--header is ambiguous: add --header-separator '=' if its name is %q, or --header-separator ':' if it is %q", name, other)
 		}
 		headers = append(headers, client.Header{Key: name, Value: append([]byte{}, value...)})
 	}

@@ -3,6 +3,7 @@ package produce
 import (
 	"context"
 	"io"
+	"time"
 )
 
 // interruptible is a reader that fails when its context ends. A read of a terminal or a pipe cannot be canceled,
@@ -10,6 +11,7 @@ import (
 type interruptible struct {
 	ctx    context.Context
 	source io.Reader
+	paused func() // called by a Read that has waited for maxInputPause
 	buffer [64 << 10]byte
 }
 
@@ -25,10 +27,14 @@ func (r *interruptible) Read(p []byte) (int, error) {
 		defer close(done)
 		n, err = r.source.Read(own)
 	}()
-	select {
-	case <-done:
-		return copy(p, own[:n]), err
-	case <-r.ctx.Done():
-		return 0, r.ctx.Err()
+	for pause := time.After(maxInputPause); ; {
+		select {
+		case <-done:
+			return copy(p, own[:n]), err
+		case <-pause:
+			r.paused()
+		case <-r.ctx.Done():
+			return 0, r.ctx.Err()
+		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/cli/short"
+	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/recordline"
 	"barnabas/internal/formats/registryclient"
 )
@@ -27,8 +28,6 @@ type parser struct {
 	key, separator []byte // nil if not given
 	headers        []client.Header
 	tombstones     bool
-	// warnOfNull reports the value null in text. It is nil without --tombstone, and after the warning.
-	warnOfNull func(format string, args ...any)
 	// partition, if not nil, is that of all records.
 	partition *int32
 	now       bool // the lines' timestamps are dropped
@@ -40,8 +39,8 @@ var errBlank = errors.New("the line is blank")
 
 func newParser(c *short.Call) (_ *parser, err error) {
 	p := &parser{input: c.Get("input"), tombstones: c.Has("tombstone"), now: c.Has("now")}
-	if p.tombstones {
-		p.warnOfNull = c.Warnf
+	if p.now && c.Has("allow-expired") {
+		return nil, short.Usagef("--now and --allow-expired cannot be combined")
 	}
 	if c.Has("key") {
 		p.key = append([]byte{}, c.Get("key")...)
@@ -60,7 +59,7 @@ func newParser(c *short.Call) (_ *parser, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if c.Has("partition") && c.Get("partition") != "auto" {
+	if c.Has("partition") && c.Get("partition") != byKeys && c.Get("partition") != byLines {
 		n, err := c.Int("partition", 0, math.MaxInt32)
 		if err != nil {
 			return nil, err
@@ -116,24 +115,34 @@ func (p *parser) parse(ctx context.Context, line []byte) (record client.Producer
 	if err != nil {
 		return record, err
 	}
+	return p.fit(record)
+}
+
+// fit gives a record its topic, partition and timestamp, or refuses it.
+func (p *parser) fit(record client.ProducerRecord) (_ client.ProducerRecord, err error) {
 	record.Topic = p.reader.Topic
-	if p.partition != nil {
-		record.Partition = p.partition
-	} else if record.Partition != nil {
-		record.Partition = p.target.place(record.Key, *record.Partition)
-	}
-	p.target.compare(ctx, record)
 	if p.now {
 		record.Timestamp = time.Time{}
-	} else if !record.Timestamp.IsZero() {
-		p.target.checkAge(record.Timestamp)
+	}
+	if err := p.target.check(record); err != nil {
+		return record, doubt{err}
+	}
+	if p.partition != nil {
+		record.Partition = p.partition
+		return record, nil
+	}
+	record.Partition, err = p.target.place(record)
+	if err != nil {
+		return record, doubt{err}
 	}
 	return record, nil
 }
 
-// doubt is the error for a line that may not be meant as a value. Records cannot be taken back, so it
-// ends the command, and -i resolves it.
+// doubt is the error for a line that may not be meant as it would be written. Records cannot be taken back, so it
+// ends the command, and names the option that resolves it.
 type doubt struct{ error }
+
+func (d doubt) Unwrap() error { return d.error }
 
 const chooseInput = "-i json reads its key and value, and -i text stores each line as a value"
 
@@ -168,9 +177,9 @@ func (p *parser) parseText(ctx context.Context, line []byte) (record client.Prod
 	if err != nil || (len(value) == 0 && p.tombstones) {
 		return record, err
 	}
-	if p.warnOfNull != nil && string(value) == "null" {
-		p.warnOfNull("The value null is written as a value, not as a tombstone; -Z makes one only of an empty value. To copy tombstones, read them with consume -o json.")
-		p.warnOfNull = nil
+	if p.tombstones && string(value) == "null" {
+		return record, doubt{tool.WithHint(errors.New("the value null may be meant as a tombstone, but -Z makes one only of an empty value"),
+			"Without -Z, null is written as a value. To copy tombstones, read them with consume -o json.")}
 	}
 	record.Value, err = p.reader.Text(ctx, registryclient.Place{Headers: record.Headers}, value)
 	if err != nil {

@@ -1,106 +1,130 @@
 package produce
 
 import (
+	"fmt"
 	"slices"
-	"strings"
 
 	"barnabas/client"
 	"barnabas/internal/base/phrase"
+	"barnabas/internal/cli/short"
+	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/partitioner"
+	"barnabas/internal/clientkit/topicfit"
 )
 
-// placedKey is a key with the partition that has it. The key is not empty, since some clients place that at random.
-type placedKey struct {
-	key       string
-	partition int32
-}
+// The values of --partition that are no number.
+const (
+	byKeys  = "auto"
+	byLines = "keep"
+)
 
-// placedKeys is a set of keys from which their partitioner can be told.
-type placedKeys []placedKey
+// settlingKeys is the number of keyed lines after which the partitions that lines name are trusted. A later misfit is
+// a stray of the source, which a copy keeps, and must not end that copy halfway.
+const settlingKeys = 64
 
-func keysOf(records []client.Record) (keys placedKeys) {
-	for _, r := range records {
-		keys = keys.with(r.Key, r.Partition)
-	}
-	return keys
-}
-
-func (keys placedKeys) with(key []byte, partition int32) placedKeys {
-	k := placedKey{key: string(key), partition: partition}
-	if len(key) == 0 || slices.Contains(keys, k) {
-		return keys
-	}
-	return append(keys, k)
-}
-
-// misplaced returns the keys that a partitioner would put elsewhere.
-func (keys placedKeys) misplaced(by partitioner.Name, partitions int) placedKeys {
-	return slices.DeleteFunc(slices.Clone(keys), func(k placedKey) bool { return by.Partition([]byte(k.key), partitions) == k.partition })
-}
-
-// placers returns the partitioners that put the keys where they are. One key in ten may be a stray, such as one
-// that somebody wrote by hand.
-func (keys placedKeys) placers(partitions int) []partitioner.Name {
-	return slices.DeleteFunc(partitioner.All(), func(by partitioner.Name) bool { return 10*len(keys.misplaced(by, partitions)) > len(keys) })
-}
-
-// keyCheck warns once if keys are about to go to other partitions than the topic's recent keys suggest.
-type keyCheck struct {
-	warn       func(format string, args ...any)
+// placement chooses the partitions of records.
+type placement struct {
 	partitions int
-	own        partitioner.Name
-	recent     placedKeys
-	// misplaced are the recent keys that own would put elsewhere, and others are the partitioners that explain them.
-	misplaced placedKeys
-	others    []partitioner.Name
-	done      bool
+	mode       string           // byKeys, byLines, or empty
+	chosen     partitioner.Name // empty unless the user has named one
+	recent     *topicfit.Placement
+	// candidates are the partitioners that the topic's producers may use, and that agree with all lines so far. It is
+	// empty if the topic's own keys fit none, so that nothing shows a line's partition to be wrong.
+	candidates []partitioner.Name
+	agreed     int
+	source     *lineSource // nil unless the topic leaves open which partitioner -p auto needs
 }
 
-func newKeyCheck(t *target, recent placedKeys) *keyCheck {
-	c := &keyCheck{warn: t.warn, partitions: t.partitions, own: t.partitioner(), recent: recent}
-	c.misplaced = recent.misplaced(c.own, t.partitions)
-	c.others = c.misplaced.placers(t.partitions)
-	c.done = len(c.misplaced) == 0
-	return c
-}
-
-// isCommon reports whether the misplaced keys are more than strays. Even with two partitions, another partitioner
-// disagrees about half of all keys.
-func (c *keyCheck) isCommon() bool { return 4*len(c.misplaced) >= len(c.recent) }
-
-// check is for a key whose partition the partitioner chooses.
-func (c *keyCheck) check(key []byte) {
-	if c.done || len(key) == 0 || !c.mayMiss(key) {
-		return
-	}
-	c.done = true
-	const effect = "A record may miss the earlier ones of its key, and a tombstone then deletes nothing."
-	if len(c.others) == 0 || !c.isCommon() {
-		c.warn("The %s partitioner would put %d of the topic's %s in another partition; a producer may choose its own, or partitions were added. %s -p N chooses the partition.",
-			c.own, len(c.misplaced), phrase.Counted(int64(len(c.recent)), "recent key"), effect)
-		return
-	}
-	c.warn("The topic has keys where the %s partitioner puts them (%d of %s), but these records are placed by %s. %s Add --partitioner %s.",
-		joinNames(c.others), len(c.recent)-len(c.recent.misplaced(c.others[0], c.partitions)), phrase.Counted(int64(len(c.recent)), "recent key"), c.own, effect, joinNames(c.others))
-}
-
-// mayMiss reports whether earlier records of a key may be in another partition than it gets.
-func (c *keyCheck) mayMiss(key []byte) bool {
-	isKey := func(k placedKey) bool { return k.key == string(key) }
+func newPlacement(c *short.Call, recent []client.Record, partitions int) *placement {
+	p := &placement{partitions: partitions, mode: c.Get("partition"), chosen: partitioner.Name(c.Get("partitioner"))}
+	p.recent = topicfit.NewPlacement(recent, partitions)
+	detected, isDetected := p.recent.Detected()
 	switch {
-	case slices.ContainsFunc(c.misplaced, isKey):
+	case p.chosen != "":
+		p.candidates = []partitioner.Name{p.chosen}
+	case !slices.ContainsFunc(recent, func(r client.Record) bool { return len(r.Key) > 0 }):
+		p.candidates = partitioner.All()
+		p.source = &lineSource{warn: c.Warnf}
+	case isDetected:
+		p.candidates = []partitioner.Name{detected}
+	}
+	return p
+}
+
+// place returns the partition of a record, or nil if any will do. The record has the partition that its line names.
+func (p *placement) place(r client.ProducerRecord) (*int32, error) {
+	if r.Partition == nil || *r.Partition < 0 {
+		return p.placeByKey(r)
+	}
+	named := *r.Partition
+	exists := int(named) < p.partitions
+	switch {
+	case p.mode == byKeys:
+		if p.source != nil && p.partitions > 1 {
+			p.source.add(r.Key, named)
+		}
+		return p.placeByKey(r)
+	case p.mode == byLines && !exists:
+		return nil, tool.WithHint(fmt.Errorf("the topic has no partition %d", named), "-p auto lets the keys choose the partitions.")
+	case p.mode == byLines:
+		return r.Partition, nil
+	case len(r.Key) == 0, p.partitions == 1:
+		return new(named % int32(p.partitions)), nil // the records of one partition stay in order
+	case !exists && len(p.candidates) == 1 && p.agreed >= topicfit.MinKeys:
+		// As from six partitions to three, where the lines of the first three all agree.
+		return new(p.candidates[0].Partition(r.Key, p.partitions)), nil
+	case !exists:
+		return nil, p.misfit(fmt.Errorf("it names partition %d, but the topic has %s", named, phrase.Counted(int64(p.partitions), "partition")))
+	case r.Value == nil: // a tombstone belongs where its record was, also if partitions were added since
+	case !p.agrees(r.Key, named):
+		return nil, p.misfit(fmt.Errorf("it names partition %d, but in this topic of %s the %s partitioner puts its key in partition %d",
+			named, phrase.Counted(int64(p.partitions), "partition"), p.candidates[0], p.candidates[0].Partition(r.Key, p.partitions)))
+	}
+	return r.Partition, nil
+}
+
+// agrees reports whether the topic's producers may put a key in the partition that its line names.
+func (p *placement) agrees(key []byte, named int32) bool {
+	if len(p.candidates) == 0 || p.agreed >= settlingKeys {
 		return true
-	case !c.isCommon() || slices.ContainsFunc(c.recent, isKey):
+	}
+	left := slices.DeleteFunc(slices.Clone(p.candidates), func(by partitioner.Name) bool { return by.Partition(key, p.partitions) != named })
+	if len(left) == 0 {
 		return false
 	}
-	own := c.own.Partition(key, c.partitions)
-	return len(c.others) == 0 || slices.ContainsFunc(c.others, func(by partitioner.Name) bool { return by.Partition(key, c.partitions) != own })
+	p.candidates = left
+	p.agreed++
+	return true
 }
 
-func joinNames(names []partitioner.Name) string {
-	texts := make([]string, len(names))
-	for i, name := range names {
-		texts[i] = string(name)
+// isUnsettled reports whether lines have kept their partitions that a further one may show to fit only by chance.
+func (p *placement) isUnsettled() bool { return p.agreed > 0 && p.agreed < settlingKeys }
+
+func (p *placement) misfit(err error) error {
+	advice := "-p auto lets the keys choose the partitions"
+	if p.source != nil {
+		advice += ", with --partitioner if the topic's producers do not use Java's"
 	}
-	return strings.Join(texts, " or ")
+	return tool.WithHint(err, "%s. -p keep writes each record to the partition of its line.", advice)
+}
+
+func (p *placement) placeByKey(r client.ProducerRecord) (*int32, error) {
+	switch {
+	case r.Key == nil:
+		return nil, nil
+	case p.chosen != "":
+		return new(p.chosen.Partition(r.Key, p.partitions)), nil
+	}
+	partition, err := p.recent.Partition(r.Key, r.Value)
+	if err != nil {
+		return nil, tool.WithHint(err, "-p N chooses the partition, and --partitioner the rule of a client, such as java.")
+	}
+	return &partition, nil
+}
+
+// finish gives a warning that has waited for more lines.
+func (p *placement) finish() {
+	if p.source != nil {
+		p.source.finish()
+	}
 }

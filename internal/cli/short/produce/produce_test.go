@@ -212,7 +212,7 @@ func TestInputThatMayBeMeantOtherwiseNeedsItsFormat(t *testing.T) {
 		{input: "\x89PNG\ntext", stderr: "-i raw", exit: 1, last: "a|null"},
 		{input: `{"value":"00","valueFormat":"hex"}`, args: "--schema latest", stderr: "it is binary", exit: 1, last: "a|null"},
 		{input: `{"key":"b","value":"v"}`, args: "-i text", last: `null|{"key":"b","value":"v"}`},
-		{input: `{"key":"c","value":"v","partition":1}`, args: "-i json", stderr: "-p auto", last: "c|v"},
+		{input: `{"key":"c","value":"v","partition":1}`, args: "-i json", last: "c|v"},
 		{input: `{"key":"d","value":"v","partition":0}`, args: "-i json", last: "d|v"},
 	} {
 		_, stderr, exit := c.run(produce.Command(), test.input, append(strings.Fields(test.args), "t")...)
@@ -237,7 +237,7 @@ func TestAnIDOfAnotherRegistryIsNotTakenForThisOnes(t *testing.T) {
 	c.expectLast(lines, "--schema latest", "null|000000000202|\n", "--value-format", "hex")
 }
 
-func TestLinesThatDoNotSuitTheTopicGetAWarning(t *testing.T) {
+func TestLinesThatDoNotSuitTheTopicAreNoticed(t *testing.T) {
 	c := start(t)
 	admin := must(client.NewAdmin(client.Properties{"bootstrap.servers": c.address}))
 	defer func() { check(admin.Close()) }()
@@ -250,8 +250,9 @@ func TestLinesThatDoNotSuitTheTopicGetAWarning(t *testing.T) {
 	c.register("t-value", schemas.Avro, `"int"`)
 	c.register("empty-value", schemas.Avro, `"int"`)
 	c.createTopic("empty", 1)
+	c.expectRefusal(`{"value":1,"timestamp":1000}`, "t -i json", "add --now", "--allow-expired")
 	for _, test := range []struct{ input, args, warning string }{
-		{input: `{"value":1,"timestamp":1000}`, args: "t", warning: "add --now"},
+		{input: `{"value":1,"timestamp":1000}`, args: "t --allow-expired"},
 		{input: `{"value":1,"timestamp":1000}`, args: "t --now"},
 		{input: `{"value":1,"timestamp":1000}`, args: "copy"},
 		{input: `{"value":1,"valueFormat":"json"}`, args: "empty", warning: "--schema latest encodes"},

@@ -10,7 +10,6 @@ import (
 	"barnabas/client"
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/tool"
-	"barnabas/internal/clientkit/partitioner"
 	"barnabas/internal/clientopt"
 )
 
@@ -24,19 +23,7 @@ func openProducer(c *short.Call, oversized *oversizeCompressor) (*client.Produce
 	if codec := properties["compression.type"]; codec == "" || codec == "none" {
 		options = append(options, client.EngineOption(kgo.WithCompressor(oversized)))
 	}
-	if c.Has("partitioner") {
-		options = append(options, placeKeysBy(partitioner.Name(c.Get("partitioner"))))
-	}
 	return tool.OpenProducer(c.IO, properties, options...)
-}
-
-func placeKeysBy(name partitioner.Name) client.Option {
-	return client.Partitioner(func(_ string, key, _ []byte, partitions int) int32 {
-		if key == nil {
-			return -1 // the producer chooses
-		}
-		return name.Partition(key, partitions)
-	})
 }
 
 // producerProperties returns the cluster's properties, which may be an application's, without those that would

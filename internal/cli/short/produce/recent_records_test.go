@@ -3,12 +3,16 @@ package produce_test
 import (
 	"encoding/binary"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 
 	"barnabas/client"
+	"barnabas/internal/base/testwait"
+	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/short/consume"
 	"barnabas/internal/cli/short/produce"
+	"barnabas/internal/cli/tool"
 	"barnabas/internal/formats/schemas"
 )
 
@@ -49,39 +53,46 @@ func (c cluster) partitionsOf(topic string) string {
 // These are the partitions, among six, that kcat gave the keys user-0 to user-7.
 const placedByKcat = "2 2 4 0 3 3 3 3"
 
-func TestKeysOfAnotherPartitionerAreNoticedAndCanBeMatched(t *testing.T) {
+func TestKeysFollowThePartitionerOfTheTopic(t *testing.T) {
 	c := start(t)
 	for _, name := range []string{"librdkafka", "sarama"} {
 		c.createTopic(name, 6)
 		c.expectWarning(keyedLines(8, "v"), name+" -K : --partitioner "+name)
 		before := c.partitionsOf(name)
-		c.expectWarning(keyedLines(8, ""), name+" -K : -Z --partitioner "+name)
+		c.expectWarning(keyedLines(8, ""), name+" -K : -Z")
 		if after := c.partitionsOf(name); after != before || (name == "librdkafka" && after != placedByKcat) {
 			t.Errorf("%s: the keys were in %s, and are in %s with their tombstones", name, before, after)
 		}
-		c.expectWarning("v", name)
-		c.expectWarning(keyedLines(8, ""), name+" -K : -Z", "(8 of 8 recent keys)", "Add --partitioner "+name+".")
-		c.expectWarning(keyedLines(8, ""), name+" -K : -Z", "Add --partitioner "+name+".") // the first mistake does not hide the second
+		c.expectWarning(keyedLines(8, "v"), name+" -K : --partitioner java")
+		if c.partitionsOf(name) == before {
+			t.Errorf("%s: the option has no effect", name)
+		}
 	}
 }
 
-func TestKeysThatNoKnownPartitionerPlacedAreNoticed(t *testing.T) {
+func TestAKeyWhosePartitionIsInDoubtIsRefused(t *testing.T) {
 	c := start(t)
-	c.createTopic("java", 6)
-	c.expectWarning(keyedLines(40, "v"), "java -K :")
-	c.expectWarning(keyedLines(80, "v"), "java -K :")
 	c.createTopic("chosen", 6)
-	c.expectWarning(keyedLines(16, "v"), "chosen -K : -p 1")
-	c.expectWarning(keyedLines(16, "v"), "chosen -K : -p 1")
-	c.expectWarning(keyedLines(16, "v"), "chosen -K :", "-p N", "!--partitioner")
+	c.expectWarning(keyedLines(16, "v"), "chosen -K : -p 5")
+	c.expectWarning(keyedLines(16, "v"), "chosen -K :")
+	if got := c.partitionsOf("chosen"); strings.Trim(got, "5 ") != "" {
+		t.Errorf("the keys are in %s", got)
+	}
+	c.expectRefusal("new:v", "chosen -K :", "-p N", "--partitioner")
+	c.expectWarning("v", "chosen")
 
 	// One stray key says nothing of the others.
+	c.createTopic("java", 6)
+	c.expectWarning(keyedLines(40, "v"), "java -K :")
 	c.expectWarning("stray:v", "java -K : -p 0")
 	c.expectWarning("stray:v", "java -K : -p 1")
 	c.expectWarning(keyedLines(80, "v"), "java -K :")
+	c.expectWarning("stray:v", "java -K : -p 0")
+	c.expectWarning("stray:v", "java -K : -p 1")
+	c.expectRefusal("stray:", "java -K : -Z", "has a record in partition", "-p N")
 }
 
-func TestTheAdviceForACopyKeepsThePartitionerOfItsKeys(t *testing.T) {
+func TestACopyPutsKeysWhereProducersWillOrStops(t *testing.T) {
 	c := start(t)
 	export := func(name string) string {
 		c.createTopic(name, 6)
@@ -90,52 +101,80 @@ func TestTheAdviceForACopyKeepsThePartitionerOfItsKeys(t *testing.T) {
 	}
 	lines := map[string]string{"java": export("java"), "librdkafka": export("librdkafka")}
 	for i, test := range []struct {
-		source, args string
-		partitions   int
-		warning      []string
+		source, args, stderr string
+		partitions, exit     int
 	}{
 		{source: "java", partitions: 6},
-		{source: "java", partitions: 4, warning: []string{"-p auto lets all keys decide."}},
+		{source: "java", partitions: 1},
+		{source: "java", partitions: 4, exit: 1, stderr: "-p auto"},
+		{source: "java", partitions: 3},
+		{source: "java", partitions: 12, exit: 1, stderr: "-p keep"},
 		{source: "java", partitions: 4, args: "-p auto"},
-		{source: "librdkafka", partitions: 6, warning: []string{"where the librdkafka", "keep their partitions", "!-p auto"}},
-		{source: "librdkafka", partitions: 6, args: "--partitioner librdkafka"},
-		{source: "librdkafka", partitions: 4, warning: []string{"-p auto --partitioner librdkafka"}},
-		{source: "librdkafka", partitions: 9, warning: []string{"-p auto --partitioner librdkafka"}},
-		{source: "librdkafka", partitions: 4, args: "-p auto", warning: []string{"add --partitioner librdkafka"}},
+		{source: "java", partitions: 4, args: "-p keep", exit: 1, stderr: "has no partition"},
+		{source: "java", partitions: 9, args: "-p keep"},
+		{source: "librdkafka", partitions: 6},
+		{source: "librdkafka", partitions: 9, exit: 1, stderr: "--partitioner"},
+		{source: "librdkafka", partitions: 4, args: "-p auto", stderr: "add --partitioner librdkafka"},
 		{source: "librdkafka", partitions: 4, args: "-p auto --partitioner librdkafka"},
 	} {
 		name := fmt.Sprint("copy", i)
 		c.createTopic(name, test.partitions)
-		c.expectWarning(lines[test.source], name+" "+test.args, test.warning...)
-		if test.partitions == 6 && c.partitionsOf(name) != c.partitionsOf(test.source) {
+		stdout, stderr, exit := c.run(produce.Command(), lines[test.source], strings.Fields(name+" "+test.args)...)
+		if exit != test.exit || !strings.Contains(stderr, test.stderr) || (test.stderr == "" && stderr != "") {
+			t.Errorf("%+v: exit %d: %s", test, exit, stderr)
+		}
+		if exit != 0 && test.args == "" && !strings.HasPrefix(stdout, "Stored 0 ") {
+			t.Errorf("%+v: %s", test, stdout)
+		}
+		if (test.partitions == 6 || test.partitions == 9) && exit == 0 && c.partitionsOf(name) != c.partitionsOf(test.source) {
 			t.Errorf("%+v: keys have moved", test)
 		}
 	}
-	c.expectWarning(lines["librdkafka"], "librdkafka")
-	c.expectWarning(lines["java"], "librdkafka", "-p auto --partitioner librdkafka")
+	const stray = `{"key":"user-0","value":"v","partition":0}`
+	c.expectRefusal(stray, "librdkafka -i json", "librdkafka partitioner puts its key in partition 2", "-p keep")
+	c.expectRefusal(`{"key":"user-0","value":"v","partition":8}`, "librdkafka -i json", "but the topic has 6 partitions")
+	c.expectWarning(lines["librdkafka"]+stray, "librdkafka")
+	c.expectWarning(`{"key":"user-0","value":null,"partition":0}`+"\n"+`{"value":"v","partition":7}`, "librdkafka -i json")
 }
 
-func TestAnotherEncodingThanTheTopicsIsNoticed(t *testing.T) {
+func TestTheFirstLinesOfACopyAreSentWhenTheInputPauses(t *testing.T) {
+	c := start(t)
+	c.createTopic("two", 2)
+	reader, writer := io.Pipe()
+	exits := make(chan int, 1)
+	go func() {
+		exits <- short.Run(produce.Command(), []string{"two", "-i", "json", "-b", c.address}, tool.IO{Context: t.Context(), Stdin: reader, Stdout: io.Discard, Stderr: io.Discard})
+	}()
+	must(io.WriteString(writer, `{"key":"user-0","value":"v","partition":0}`+"\n"))
+	c.read("two", 1)
+	check(writer.Close())
+	if exit := testwait.Receive(t, "the command's end", exits); exit != 0 {
+		t.Errorf("exit %d", exit)
+	}
+}
+
+func TestAnotherEncodingThanTheTopicsIsRefused(t *testing.T) {
 	c := start(t)
 	prefix := c.register("t-Order", schemas.Avro, orderSchema)
 	c.expectWarning(strings.Repeat(`{"id":1}`+"\n", 10), "t --schema t-Order")
-	c.expectWarning(`{"id":2}`+"\n"+`{"id":3}`, "t", "recent values have a schema", "Add --schema 1 ")
+	c.expectRefusal(`{"id":2}`+"\n"+`{"id":3}`, "t", "recent values have a schema", "Add --schema 1 ")
 	c.expectWarning(`{"id":2}`, "t --schema 1")
 	c.expectWarning(`{"id":2}`, "t --schema none")
+	c.expectWarning(`{"id":2}`, "t --schema auto")
 	c.expectWarning("\n", "t -k gone -Z")
 	without := c
 	without.registry = ""
-	without.expectWarning(`{"id":2}`, "t", "Add --registry URL --schema 1 ")
+	without.expectRefusal(`{"id":2}`, "t", "Add --registry URL --schema 1 ")
 
 	c.createTopic("headers", 1)
 	c.write(client.ProducerRecord{Topic: "headers", Value: []byte("\x02\x00"), Headers: []client.Header{{Key: "__value_schema_id", Value: []byte(prefix)}}})
-	c.expectWarning("v", "headers", "recent values have a schema")
+	c.expectRefusal("v", "headers", "recent values have a schema")
 
 	c.expectWarning("a:1\nb:2\nc:3", "copy -K :")
 	c.register("copy-key", schemas.Avro, `"string"`)
-	c.expectWarning("a:", "copy -K : -Z", "recent keys have no schema", "--key-schema none")
+	c.expectRefusal("a:", "copy -K : -Z", "recent keys have no schema", "--key-schema none")
 	c.register("copy-value", schemas.Avro, `"int"`)
-	c.expectWarning("4", "copy", "recent values have no schema", "--schema none")
+	c.expectRefusal("4", "copy", "recent values have no schema", "--schema none")
 }
 
 func TestIntegersAreNotTakenForDataWithASchema(t *testing.T) {
@@ -147,7 +186,7 @@ func TestIntegersAreNotTakenForDataWithASchema(t *testing.T) {
 	c.expectWarning(`{"key":50331648,"keyFormat":"integer","value":5,"valueFormat":"integer"}`, "t")
 }
 
-func TestAnotherSchemaIDInTheKeyIsNoticed(t *testing.T) {
+func TestAnotherSchemaIDInTheKeyIsRefused(t *testing.T) {
 	c := start(t)
 	// With its schema id, the key of the topic copy has the eight bytes of an integer.
 	for name, key := range map[string]string{"t": `{"id":"alice"}`, "copy": `{"id":"al"}`} {
@@ -157,7 +196,7 @@ func TestAnotherSchemaIDInTheKeyIsNoticed(t *testing.T) {
 		c.expectWarning("v", name+" -k "+key)
 		c.register(name+"-key", schemas.Avro, fmt.Sprintf(schema, `"doc":"A user.",`))
 		advice := fmt.Sprint("--key-schema ", first[4])
-		c.expectWarning("\n", name+" -Z -k "+key, "another schema id", advice+" ")
+		c.expectRefusal("\n", name+" -Z -k "+key, "another schema id", advice+" ")
 		c.expectWarning("\n", name+" -Z -k "+key+" "+advice)
 	}
 }

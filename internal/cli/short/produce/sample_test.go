@@ -15,6 +15,7 @@ import (
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/short/acl"
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/clientkit/topicfit"
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/testnode"
@@ -42,7 +43,7 @@ func sampleOf(t *testing.T, address string) ([]client.Record, *traffic) {
 		t.Fatal(err)
 	}
 	defer engine.Close()
-	recent, _ := readSample(t.Context(), adminconn.NewEngine(engine), "t")
+	recent, _ := topicfit.ReadSample(t.Context(), adminconn.NewEngine(engine), "t")
 	return recent, seen
 }
 
@@ -68,7 +69,7 @@ func TestASampleStaysWithinItsLimitsAndUsesNoGroup(t *testing.T) {
 		node := testnode.Start(t, kafkatest.Topic("t", 50))
 		fill(t, client.Properties{"bootstrap.servers": node.Addr(), "compression.type": codec}, []int32{40, 41, 42, 43, 44, 45, 46, 47, 48, 49}, 4, 200_000)
 		records, seen := sampleOf(t, node.Addr())
-		const largestBatch = 1 << 20
+		const largestBatch, sampleUnpackedBytes, sampleFetchBytes = 1 << 20, 1 << 20, 256 << 10
 		if len(records) == 0 || (len(records)-1)*200_000 > sampleUnpackedBytes || seen.fetchBytes.Load() > largestBatch+sampleFetchBytes {
 			t.Errorf("%s: %d records from %d bytes", codec, len(records), seen.fetchBytes.Load())
 		}
@@ -95,7 +96,7 @@ func TestAUserWhoMayOnlyWriteSendsNoFetch(t *testing.T) {
 	var output bytes.Buffer
 	run := func(command short.Command, args ...string) int {
 		output.Reset()
-		return short.Run(command, append(args, "-b", node.Addr()), tool.IO{Context: t.Context(), Stdin: strings.NewReader("v"), Stdout: io.Discard, Stderr: &output})
+		return short.Run(command, append(args, "-b", node.Addr()), tool.IO{Context: t.Context(), Stdin: strings.NewReader(`{"value":"v","timestamp":1000}`), Stdout: io.Discard, Stderr: &output})
 	}
 	t.Setenv("BARNABAS_CONFIG_DIR", t.TempDir())
 	if run(acl.Command(), "create", "ANONYMOUS", "--allow", "write", "--topic", "t") != 0 {
@@ -108,7 +109,7 @@ func TestAUserWhoMayOnlyWriteSendsNoFetch(t *testing.T) {
 	if _, seen := sampleOf(t, node.Addr()); seen.requests[kmsg.Fetch].Load() > 0 {
 		t.Error("it has sent a Fetch")
 	}
-	if exit := run(Command(), "t", "-k", "a"); exit != 0 || output.Len() > 0 {
+	if exit := run(Command(), "t", "-k", "a", "-i", "json"); exit != 0 || output.Len() > 0 {
 		t.Errorf("exit %d: %s", exit, &output)
 	}
 }

@@ -35,6 +35,7 @@ type sender struct {
 	producer  *client.Producer
 	parser    *parser
 	oversized *oversizeCompressor
+	held      heldRecords
 	sawNUL    bool
 	// The producer's callbacks change these too.
 	stored, pending atomic.Int64
@@ -99,6 +100,10 @@ func (s *sender) sendLine(number int64, line []byte) error {
 	_, lacksSchema := errors.AsType[recordline.SchemaError](err)
 	_, isDoubtful := errors.AsType[doubt](err)
 	switch {
+	case isDoubtful && len(s.held.lines) > 0:
+		first := s.held.lines[0].number
+		s.held = heldRecords{}
+		return fmt.Errorf("stopped before line %d, because of line %d: %w", first, number, err)
 	case isDoubtful:
 		return fmt.Errorf("stopped at line %d: %w", number, err)
 	case lacksSchema:
@@ -107,7 +112,7 @@ func (s *sender) sendLine(number int64, line []byte) error {
 	case err != nil:
 		s.failures.add(number, err.Error())
 	default:
-		s.sendRecord(number, record)
+		s.sendOrHold(number, record)
 	}
 	return nil
 }
@@ -115,7 +120,7 @@ func (s *sender) sendLine(number int64, line []byte) error {
 func (s *sender) sendRecord(number int64, record client.ProducerRecord) {
 	sent := outlineOf(record)
 	if sent.size > smallRecordBytes {
-		s.oversized.limit.Store(s.parser.target.config().maxMessageBytes())
+		s.oversized.limit.Store(s.parser.target.config().MaxMessageBytes())
 	}
 	s.pending.Add(1)
 	s.producer.Send(s.Context, record, func(_ client.RecordMetadata, err error) { s.delivered(number, sent, err) })
@@ -147,7 +152,8 @@ func (s *sender) delivered(number int64, sent outline, err error) {
 
 // finish waits for the records that were sent, and reports the result (invariant 1).
 func (s *sender) finish(unread error) error {
-	s.parser.target.lines.finish()
+	s.sendHeld()
+	s.parser.target.finish()
 	_ = s.producer.Flush(s.Context) // it fails only for an interrupt, and the callbacks have every outcome
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(s.Context), interruptGrace)
 	defer cancel()

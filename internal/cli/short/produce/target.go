@@ -2,8 +2,8 @@ package produce
 
 import (
 	"cmp"
-	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -11,25 +11,18 @@ import (
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/adminops"
-	"barnabas/internal/clientkit/partitioner"
 	"barnabas/internal/clientkit/recordline"
+	"barnabas/internal/clientkit/topicfit"
 )
 
 // target is the topic that the records go to. Lines may come from a topic of another shape, and other programs may
-// write to this one in another way. Each kind of difference gets one warning.
+// write to this one in another way (invariant 3).
 type target struct {
-	warn       func(format string, args ...any)
-	partitions int
-	chosen     partitioner.Name // empty unless the user has named one
+	*placement
 	// config reads the topic's configuration at its first call.
-	config func() topicConfig
-	// expired is nil until a line has a timestamp. It is zero if nothing expires, and after the warning.
-	expired *time.Time
-
-	// These compare with the topic's recent records. lookAtRecords sets them.
-	keys                       *keyCheck
-	lines                      *linePartitions
-	keyEncoding, valueEncoding *encodingCheck
+	config                     func() topicfit.Config
+	keyEncoding, valueEncoding encodingCheck
+	allowsExpired              bool
 }
 
 // findTarget also keeps a mistyped name from creating a topic.
@@ -45,60 +38,27 @@ func findTarget(c *short.Call, reader *recordline.Reader) (*target, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	t := &target{warn: c.Warnf, partitions: len(described[topic].Partitions), chosen: partitioner.Name(c.Get("partitioner"))}
-	t.config = sync.OnceValue(func() topicConfig { return readConfig(admin, topic) })
-	recent, unavailable := readSample(c.Context, admin.Conn.Engine, topic)
+	recent, unavailable := topicfit.ReadSample(c.Context, admin.Conn.Engine, topic)
 	if unavailable {
 		c.WarnOfRestore(adminops.RestoringTopics(c.Context, admin.Admin, topic))
 	}
-	t.lookAtRecords(reader, recent)
-	t.lines.rekeyed = c.Get("partition") == "auto"
+	t := &target{placement: newPlacement(c, recent, len(described[topic].Partitions)), allowsExpired: c.Has("allow-expired")}
+	t.config = sync.OnceValue(func() topicfit.Config { return topicfit.ReadConfig(c.Context, admin.Admin, topic) })
+	t.keyEncoding, t.valueEncoding = newEncodingChecks(c, reader, recent)
 	return t, nil
 }
 
-func (t *target) lookAtRecords(reader *recordline.Reader, recent []client.Record) {
-	t.keyEncoding, t.valueEncoding = newEncodingChecks(t, reader, recent)
-	keys := keysOf(recent)
-	t.keys = newKeyCheck(t, keys)
-	t.lines = &linePartitions{warn: t.warn, partitions: t.partitions}
-	if t.chosen != "" {
-		t.lines.expected = []partitioner.Name{t.chosen}
-	} else if len(keys) > 0 {
-		t.lines.expected = keys.placers(t.partitions)
-	}
+// check fails for a record whose encoding or timestamp does not suit the topic.
+func (t *target) check(r client.ProducerRecord) error {
+	return cmp.Or(t.keyEncoding.check(r.Key, r.Headers), t.valueEncoding.check(r.Value, r.Headers), t.checkAge(r.Timestamp))
 }
 
-// partitioner returns the one that places the keys.
-func (t *target) partitioner() partitioner.Name { return cmp.Or(t.chosen, partitioner.Java) }
-
-// place returns the partition for a line that names one, or nil if the key is to decide.
-func (t *target) place(key []byte, named int32) *int32 {
-	t.lines.add(key, named)
-	if t.lines.rekeyed || named < 0 || int(named) >= t.partitions {
+// checkAge refuses a timestamp that retention has passed, as in an export from last month.
+func (t *target) checkAge(timestamp time.Time) error {
+	if timestamp.IsZero() || t.allowsExpired || !t.config().Expires(timestamp, time.Now()) {
 		return nil
 	}
-	return &named
-}
-
-// compare warns if a record that is ready to be sent differs from the topic's recent ones.
-func (t *target) compare(ctx context.Context, r client.ProducerRecord) {
-	if r.Partition == nil {
-		t.keys.check(r.Key)
-	}
-	t.keyEncoding.check(ctx, r.Key, r.Headers)
-	t.valueEncoding.check(ctx, r.Value, r.Headers)
-}
-
-// checkAge warns of a timestamp that retention has passed, as in an export from last month.
-func (t *target) checkAge(timestamp time.Time) {
-	if t.expired == nil {
-		t.expired = new(time.Time)
-		if kept := t.config().retention(); kept > 0 {
-			*t.expired = time.Now().Add(-kept)
-		}
-	}
-	if timestamp.UnixMilli() >= 0 && timestamp.Before(*t.expired) {
-		*t.expired = time.Time{}
-		t.warn("Some timestamps are older than the topic's retention.ms, so those records may be deleted within minutes. Raise retention.ms, or add --now.")
-	}
+	return tool.WithHint(fmt.Errorf("its timestamp, %s, is older than the topic's retention.ms of %s, so it may be deleted within minutes",
+		timestamp.UTC().Format(time.RFC3339), t.config()["retention.ms"]),
+		"Raise retention.ms, or add --now to give the records the current time. --allow-expired writes them as they are.")
 }
