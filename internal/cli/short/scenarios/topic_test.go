@@ -1,10 +1,12 @@
 package scenarios
 
 import (
+	"errors"
 	"io"
 	"strings"
 	"testing"
 
+	"barnabas/client"
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/short/produce"
 	"barnabas/internal/cli/tool"
@@ -49,6 +51,23 @@ func TestOnlyAnAlterThatCanDeleteRecordsAsks(t *testing.T) {
 	s.expect(0, "topic describe b", "Partitions 3", "retention.ms 6000000")
 	s.typing("y\n").expect(0, "topic alter b -s retention.ms=100000 -d max.message.bytes", "b: retention.ms from 6000000 to 100000", "b altered")
 	s.await(0, "topic describe b", "retention.ms 100000", "!max.message.bytes")
+}
+
+func TestAddingPartitionsAsksWhereKeysWouldMove(t *testing.T) {
+	s := start(t)
+	s.stage.Act("topic keyed 0", "topic unkeyed 1")
+	producer, err := client.NewProducer(client.Properties{"bootstrap.servers": s.address})
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = producer.SendSync(t.Context(), client.ProducerRecord{Topic: "keyed", Key: []byte("a")})
+	if err := errors.Join(err, producer.Close()); err != nil {
+		t.Fatal(err)
+	}
+	s.expect(0, "topic alter unkeyed -p 2", "altered", "!This will")
+	s.expect(short.ExitNotConfirmed, "topic alter keyed unkeyed -p 3", "keyed: from 1 to 3 partitions", "--yes", "!unkeyed:")
+	s.expect(0, "topic describe keyed", "Partitions 1")
+	s.expect(0, "topic alter keyed -p 3 --yes", "keyed altered")
 }
 
 func TestTopicsAreDeletedOnlyWhenAllExistAndTheUserAgrees(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -14,6 +15,7 @@ import (
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/adminops"
+	"barnabas/internal/clientkit/topicfit"
 )
 
 func alterCommand() short.Command {
@@ -21,7 +23,8 @@ func alterCommand() short.Command {
 		Name:  "alter",
 		About: "change the configuration of topics, or add partitions",
 		Help: "It asks before a change that can delete records: a lower retention, a further cleanup policy, or the end of remote storage. " +
-			"Deleting such a key counts too, because the cluster's default then applies.",
+			"Deleting such a key counts too, because the cluster's default then applies. " +
+			"It also asks before it adds partitions to a topic that may have keys, because they then map to other partitions.",
 		Examples: []string{"barnabas topic alter orders --set retention.ms=86400000", "barnabas topic alter orders -p 12"},
 		Args:     topicArgs(),
 		Options: []short.Option{
@@ -59,6 +62,7 @@ type alteration struct {
 	configs client.ConfigChanges
 	growth  []client.NewPartitions
 	losses  []string // the changes that can delete records, for the user
+	moves   []string // the topics whose keys would map to other partitions, for the user
 	results short.Results
 }
 
@@ -87,13 +91,38 @@ func alter(c *short.Call) error {
 	if err := a.planConfigs(c, admin, topics, changed); err != nil {
 		return err
 	}
-	if len(a.losses) > 0 {
-		if err := c.Confirm("make changes that can delete records", a.losses...); err != nil {
-			return err
-		}
+	if err := a.confirm(c); err != nil {
+		return err
 	}
 	err = a.apply(c, admin, namesOf(topics))
 	return errors.Join(err, c.PrintResults("topic", a.results))
+}
+
+func (a *alteration) confirm(c *short.Call) error {
+	var actions []string
+	if len(a.losses) > 0 {
+		actions = append(actions, "make changes that can delete records")
+	}
+	if len(a.moves) > 0 {
+		actions = append(actions, "map keys to other partitions")
+	}
+	if len(actions) == 0 {
+		return nil
+	}
+	return c.Confirm(strings.Join(actions, " and "), slices.Concat(a.losses, a.moves)...)
+}
+
+// mayHaveKeys is false for a topic that is empty, or whose recent records have no keys.
+func mayHaveKeys(c *short.Call, admin *tool.Admin, t kmsg.MetadataResponseTopic) bool {
+	if recent, _ := topicfit.ReadSample(c.Context, admin.Conn.Engine, *t.Topic); len(recent) > 0 {
+		return slices.ContainsFunc(recent, func(r client.Record) bool { return r.Key != nil })
+	}
+	topics := []kmsg.MetadataResponseTopic{t}
+	bounds, err := readBounds(c.Context, admin, topics)
+	return err != nil || slices.ContainsFunc(adminops.SortedPartitions(adminops.LeadersOf(t)), func(p client.TopicPartition) bool {
+		end, isKnown := bounds.ends[p]
+		return !isKnown || end > bounds.starts[p]
+	})
 }
 
 // planGrowth does nothing for a total of 0. A topic that has the total already is no error.
@@ -106,6 +135,10 @@ func (a *alteration) planGrowth(c *short.Call, admin *tool.Admin, topics []kmsg.
 			return err
 		}
 		a.growth = append(a.growth, client.NewPartitions{Topic: *t.Topic, Total: total})
+		if int(total) > len(t.Partitions) && mayHaveKeys(c, admin, t) {
+			a.moves = append(a.moves, fmt.Sprintf("%s: from %d to %d partitions, which cannot be undone. Stored records stay where they are, "+
+				"so the records of a key can be read out of order, and a tombstone can miss the older ones.", *t.Topic, len(t.Partitions), total))
+		}
 	}
 	return admin.ValidateOnly().CreatePartitions(c.Context, a.growth...)
 }
