@@ -18,7 +18,7 @@ func newPipe(t *testing.T) (reader, writer *os.File) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _, _ = reader.Close(), writer.Close() })
+	t.Cleanup(func() { _ = errors.Join(reader.Close(), writer.Close()) })
 	return reader, writer
 }
 

@@ -35,8 +35,8 @@ var groupToolsFaults = []fault{
 	{
 		name:    "limit_acquires_whole_batches",
 		file:    toolsDir + "/console/share_consumer_options.go",
-		is:      "limit > 0 {",
-		becomes: "limit > 0 && !PLANTED {",
+		is:      "wanted > 0 &&",
+		becomes: "wanted > 0 && !PLANTED &&",
 		test:    "TestMaxMessagesDoesNotUseUpTheDeliveriesOfOtherRecords",
 		testDir: toolsDir,
 	},

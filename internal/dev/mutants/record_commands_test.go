@@ -3,6 +3,7 @@ package mutants
 const (
 	consumeDir    = "internal/cli/short/consume"
 	produceDir    = "internal/cli/short/produce"
+	topicFitDir   = "internal/clientkit/topicfit"
 	recordLineDir = "internal/clientkit/recordline"
 )
 
@@ -88,6 +89,22 @@ var recordCommandFaults = []fault{
 		is:        "reached[p] = client.At(r.Offset)",
 		becomes:   "if !PLANTED {\nreached[p] = client.At(r.Offset)\n}",
 		test:      "TestAGroupCommitsOnlyWhatWasPrinted",
+	},
+	{
+		name:      "records_in_the_pipe_committed",
+		invariant: consumeDir + " 2",
+		file:      consumeDir + "/printer.go",
+		is:        "err != nil || p.confirming == nil {",
+		becomes:   "err != nil || p.confirming == nil || PLANTED {",
+		test:      "TestAGroupCommitsOnlyWhatTheReaderOfItsPipeHasTaken",
+	},
+	{
+		name:      "unsuitable_record_sent",
+		invariant: produceDir + " 3",
+		file:      produceDir + "/parser.go",
+		is:        "p.target.check(record); err != nil {",
+		becomes:   "p.target.check(record); err != nil && !PLANTED {",
+		test:      "TestAnotherEncodingThanTheTopicsIsRefused",
 	},
 	{
 		name:      "refused_record_counted_as_stored",
