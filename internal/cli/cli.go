@@ -97,7 +97,7 @@ func otherCommands() []command {
 		{"Connect", "connect-distributed", "connect-distributed", "run a Connect worker in a group", connectDistributed},
 		{"Connect", "connect-standalone", "connect-standalone", "run a single Connect worker", connectStandalone},
 		{"Connect", "connect-mirror-maker", "connect-mirror-maker", "mirror topics and group offsets between clusters", connectMirrorMaker},
-		{"Connect", "connect", "", "list, apply, describe, pause and restart connectors", waits("connect", connectors.Connect)},
+		{"Connect", "connect", "", "list, apply, describe, pause and restart connectors", connectCommand},
 		{"Topics and records", "topics", "kafka-topics", "create, list, describe, alter and delete topics; why TOPIC: explain its retention", waits("topics", topics.Topics)},
 		{"Topics and records", "configs", "kafka-configs", "describe and alter configurations", waits("configs", configs.Configs)},
 		{"Topics and records", "console-producer", "kafka-console-producer", "write each line of standard input to a topic", direct(console.Producer)},
@@ -159,6 +159,14 @@ func clusterCommand(ctx context.Context, args []string, s Streams) int {
 		return waits("cluster "+args[0], backups.Run)(ctx, args, s)
 	}
 	return waits("cluster", cluster.Cluster)(ctx, args, s)
+}
+
+// connectCommand runs delete without the progress line, which would overwrite its question.
+func connectCommand(ctx context.Context, args []string, s Streams) int {
+	if slices.Contains(args, "delete") {
+		return direct(connectors.Connect)(ctx, args, s)
+	}
+	return waits("connect", connectors.Connect)(ctx, args, s)
 }
 
 // whileWanted drops what is written after the end of its context.

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/term"
 
 	"barnabas/internal/base/textfile"
+	"barnabas/internal/cli/progress"
 	"barnabas/internal/cli/tool"
 )
 
@@ -53,6 +54,19 @@ func (c *Call) ConfirmLocal(action string, details ...string) error {
 	if c.Has("yes") {
 		return nil
 	}
+	return c.askToContinue()
+}
+
+// AskToContinue is the question of Confirm, for a tool that is no short command and has not been given --yes.
+func AskToContinue(o tool.IO) error {
+	return (&Call{IO: o, terminal: isInteractive(o)}).askToContinue()
+}
+
+func isInteractive(o tool.IO) bool {
+	return progress.IsTerminal(o.Stdin) && progress.IsTerminal(o.Stderr)
+}
+
+func (c *Call) askToContinue() error {
 	if !c.terminal {
 		return WithExit(ExitNotConfirmed, errors.New("nothing was changed: there is no terminal to ask on; add --yes to confirm"))
 	}

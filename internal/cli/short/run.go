@@ -6,13 +6,12 @@ import (
 	"slices"
 	"strings"
 
-	"barnabas/internal/cli/progress"
 	"barnabas/internal/cli/tool"
 )
 
 // Run runs a command with the arguments that follow its name, and returns the exit code.
 func Run(c Command, args []string, o tool.IO) int {
-	call := &Call{IO: o.Synchronized().ForSeveralClients(), terminal: progress.IsTerminal(o.Stdin) && progress.IsTerminal(o.Stderr)}
+	call := &Call{IO: o.Synchronized().ForSeveralClients(), terminal: isInteractive(o)}
 	return call.run(c, args)
 }
 

@@ -57,6 +57,6 @@ func TestMovingConnectorsBetweenTwoGroups(t *testing.T) {
 	p.grow(100)
 	command(ours, "offsets", "source", "--alter", save("offsets.json", command(java, "offsets", "source", "-o", "json")))
 	command(ours, "resume", "source", "moves")
-	command(java, "delete", "source", "moves")
+	command(java, "delete", "source", "moves", "--yes")
 	p.expect(400, "moves", "stays")
 }

@@ -45,7 +45,7 @@ func useCommand(t *testing.T, w *kit.Worker) {
 	file := filepath.Join(t.TempDir(), "sink.properties")
 	check(t, os.WriteFile(file, []byte("name=sink\nconnector.class=FileStreamSink\ntopics=lines\nfile="+file+".out"), 0o644))
 	for _, step := range [][2]string{{"apply " + file, "was created"}, {"list", "1 RUNNING"}, {"describe sink", "topics=lines"},
-		{"offsets sink", "kafka_offset"}, {"plugins FileStreamSink", "topics.regex"}, {"delete sink", "Deleted"}} {
+		{"offsets sink", "kafka_offset"}, {"plugins FileStreamSink", "topics.regex"}, {"delete sink --yes", "Deleted"}} {
 		testwait.NoError(t, "the output of a command", func() error {
 			out, err := barnabas.Tool(append([]string{"connect", "--url", w.URL}, strings.Fields(step[0])...)...)
 			check(t, err)

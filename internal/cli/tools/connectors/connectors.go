@@ -10,6 +10,7 @@ import (
 
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/profile"
+	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/tool"
 )
 
@@ -24,7 +25,7 @@ Manages the connectors of a Kafka Connect worker or group.
   stop NAME...              stop connectors and remove their tasks
   resume NAME...            resume paused or stopped connectors
   restart NAME...           restart connectors and their tasks
-  delete NAME...            delete connectors; their offsets are kept
+  delete NAME...            ask, then delete connectors; their offsets are kept
   offsets NAME              show offsets; change those of a stopped connector
   plugins [CLASS]           list plugins, or the keys of one`
 
@@ -41,6 +42,8 @@ func Options() *options.Set {
 		options.Option{Name: "reset", Help: "With offsets: delete all offsets."},
 		options.Option{Name: "alter", Argument: options.Required, Value: "file", Help: "With offsets: set the offsets in a file that has the form of -o json."},
 		options.Option{Name: "all", Help: "With plugins: also list converters, transforms and predicates."},
+		options.Option{Name: "yes", Help: "With delete: do not ask."},
+		options.Option{Name: "y", Help: "The same as --yes."},
 		tool.OutputOption,
 	)
 	set.About = about
@@ -66,7 +69,7 @@ func commands() []command {
 		{"stop", "one or more NAMEs", 1, -1, nil, forEach("PUT", "/stop", "Stopped")},
 		{"resume", "one or more NAMEs", 1, -1, nil, forEach("PUT", "/resume", "Resumed")},
 		{"restart", "one or more NAMEs", 1, -1, []string{"only-failed", "task"}, (*call).restart},
-		{"delete", "one or more NAMEs", 1, -1, nil, (*call).delete},
+		{"delete", "one or more NAMEs", 1, -1, []string{"yes", "y"}, (*call).delete},
 		{"offsets", "one NAME", 1, 1, []string{"o", "reset", "alter"}, (*call).offsets},
 		{"plugins", "at most one CLASS", 0, 1, []string{"o", "all"}, (*call).plugins},
 	}
@@ -99,6 +102,9 @@ func Connect(args []string, o tool.IO) int {
 		for line := range strings.SplitSeq(err.Error(), "\n") {
 			o.Errorf("%s%s\n", prefix, tool.Printable(line))
 			prefix = "  "
+		}
+		if _, isUnconfirmed := errors.AsType[unconfirmed](err); isUnconfirmed {
+			return short.ExitNotConfirmed
 		}
 		return 1
 	}

@@ -120,7 +120,8 @@ func TestLifeOfConnectors(t *testing.T) {
 	s.await("offsets sink", `{"kafka_offset":3}`)
 	s.expect("pause sink", "exit 0")
 	s.await("list", "sink PAUSED 1 PAUSED")
-	s.expect("delete none sink", "exit 1", "Deleted connector sink.", "none not found")
+	s.expect("delete sink", "exit 5", "delete 1 connector on "+s.url, "add --yes")
+	s.expect("delete none sink -y", "exit 1", "Deleted connector sink.", "none not found")
 
 	s.expect("plugins", "source 1.2 org.apache.kafka.connect.file.FileStreamSourceConnector")
 	s.expect("plugins --all", "converter 1.2 org.apache.kafka.connect.json.JsonConverter")

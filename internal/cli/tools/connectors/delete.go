@@ -7,11 +7,33 @@ import (
 	"fmt"
 	"strings"
 
+	"barnabas/internal/base/phrase"
+	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/tool"
 )
 
+// unconfirmed is the error if the user has not agreed to a deletion.
+type unconfirmed struct{ error }
+
+func (c *call) confirmDeletion(names []string) error {
+	if c.set.HasAny("yes", "y") {
+		return nil
+	}
+	c.Errorf("This will delete %s on %s:\n", phrase.Counted(len(names), "connector"), tool.Printable(c.base.Redacted()))
+	for _, name := range names {
+		c.Errorf("  %s\n", tool.Printable(name))
+	}
+	if err := short.AskToContinue(c.IO); err != nil {
+		return unconfirmed{err}
+	}
+	return nil
+}
+
 // delete deletes connectors, and says what each leaves behind. It goes on after a failure.
 func (c *call) delete(names []string) (failures error) {
+	if err := c.confirmDeletion(names); err != nil {
+		return err
+	}
 	for _, name := range names {
 		remains := c.findRemains(name)
 		err := forEach("DELETE", "", "Deleted")(c, []string{name})

@@ -18,13 +18,13 @@ func TestSuccessorWithAnotherTargetIsRefusedUntilItsOffsetsAreDecided(t *testing
 	s.write("stopped.json", `{"initial_state":"STOPPED",`+strings.Replace(sink[1:], "%", "second", 1))
 	s.expect("apply DIR/source.properties DIR/first.json", "exit 0")
 	s.await("offsets sink", `{"kafka_offset":2}`)
-	s.expect("delete sink", "exit 0\nDeleted connector sink.\n Its offsets remain")
+	s.expect("delete sink --yes", "exit 0\nDeleted connector sink.\n Its offsets remain")
 	s.expect("apply DIR/second.json", "exit 1", "with another file", "initial_state=STOPPED")
 	s.expect("apply DIR/first.json", "exit 0")
-	s.expect("delete sink", "exit 0")
+	s.expect("delete sink --yes", "exit 0")
 	s.expect("apply DIR/stopped.json", "exit 0")
 	s.await("offsets sink --reset", "exit 0")
-	if got := s.run("delete sink"); got != "exit 0\nDeleted connector sink.\n" {
+	if got := s.run("delete sink --yes"); got != "exit 0\nDeleted connector sink.\n" {
 		t.Errorf("the deletion of a connector without offsets prints %q", got)
 	}
 	s.expect("apply DIR/first.json", "exit 0")
@@ -45,7 +45,7 @@ func TestDeleteNamesTheReplicationSlot(t *testing.T) {
 			}
 			_, _ = io.WriteString(w, config)
 		}))
-		got := shell{T: t, url: server.URL, dir: t.TempDir()}.run("delete c")
+		got := shell{T: t, url: server.URL, dir: t.TempDir()}.run("delete c --yes")
 		server.Close()
 		if !strings.HasPrefix(got, "exit 0") || !strings.Contains(got, want) || strings.Contains(got, "slot") != (want != "") {
 			t.Errorf("for %s it prints %q", config, got)

@@ -43,7 +43,7 @@ var faultRows = []faultRow{
 	{"resume", "resume NAME", []string{applyFirst, "stop NAME"}, stoppedSource, runningSource, []string{"PUT 1"}},
 	{"restart", "restart NAME", []string{applySink}, sinkWithFile, sinkWithFile, []string{"POST 1"}},
 	{"restart of a task", "restart NAME --task 0", []string{applySink}, sinkWithFile, sinkWithFile, []string{"POST 1"}},
-	{"delete", "delete NAME", []string{applyFirst}, runningSource, "absent", []string{"DELETE 1"}},
+	{"delete", "delete NAME --yes", []string{applyFirst}, runningSource, "absent", []string{"DELETE 1"}},
 	{"offsets --alter", "offsets NAME --alter DIR/offsets.json", []string{applyFirst, "stop NAME"}, stoppedSource, alteredSource, []string{"PATCH 1"}},
 	{"offsets --reset", "offsets NAME --reset", []string{applyFirst, "stop NAME", "offsets NAME --alter DIR/offsets.json"}, alteredSource, stoppedSource, []string{"DELETE 1"}},
 }
@@ -90,7 +90,7 @@ func (r faultRow) prepare(s shell, name string) requestfault.Run {
 	if err := os.RemoveAll(output); err != nil {
 		s.Fatal(err)
 	}
-	s.Cleanup(func() { s.run("delete " + name) }) // it may be gone
+	s.Cleanup(func() { s.run("delete --yes " + name) }) // it may be gone
 	args := strings.Fields(strings.NewReplacer("NAME", name, "DIR", s.dir).Replace(r.line))
 	return requestfault.Run{
 		Command: func(via *requestfault.Proxy, o tool.IO) int {
