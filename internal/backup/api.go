@@ -81,6 +81,8 @@ type Status struct {
 	Point state.Header
 	// Topics and Partitions count those whose records are copied.
 	Topics, Partitions int
+	// ClusterTopics counts the topics that the backup can see, chosen or not, without the internal ones.
+	ClusterTopics int
 	// Unprotected is Result.Unprotected of the last successful round, by the topics' names.
 	Unprotected map[string]Exposure
 	// OldestTransaction is a time before the oldest open transaction began, or zero if none is open.

@@ -270,6 +270,9 @@ func (s *session) report(result Result, status *Status) {
 	if result.Written {
 		status.Points++
 	}
+	if s.listing.Topics != nil {
+		status.ClusterTopics = countUserTopics(s.listing)
+	}
 	status.Topics = 0
 	status.Partitions = 0
 	status.Unprotected = map[string]Exposure{}

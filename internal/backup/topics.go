@@ -169,6 +169,15 @@ func (r *round) list(ctx context.Context) error {
 	return nil
 }
 
+func countUserTopics(listing source.Listing) (count int) {
+	for name := range listing.Topics {
+		if !isInternal(name) {
+			count++
+		}
+	}
+	return count
+}
+
 // listAll lists the topics, and checks that the cluster is still the journal's (invariant 1). A listing omits both a
 // deleted topic and one that the backup may no longer describe. To tell them apart, listAll asks by name for each
 // known topic that is missing.

@@ -34,6 +34,8 @@ type Report struct {
 	Oldest         Point     `json:"oldestPoint,omitzero"`
 	// Topics counts those whose records are copied.
 	Topics int `json:"topics"`
+	// ClusterTopics counts those that the service can see, chosen or not, without the internal ones.
+	ClusterTopics int `json:"clusterTopics"`
 	// UnprotectedTopics counts the chosen topics with records that the newest point lacks. Unprotected
 	// has those with the oldest records.
 	UnprotectedTopics int       `json:"unprotectedTopics"`

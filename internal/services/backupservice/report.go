@@ -35,6 +35,7 @@ func (s *service) report() status.Report {
 		Newest:            pointOf(current.Point),
 		Oldest:            pointOf(current.Journal.Oldest),
 		Topics:            current.Topics,
+		ClusterTopics:     current.ClusterTopics,
 		UnprotectedTopics: len(topics),
 		Unprotected:       firstOf(topics),
 	}

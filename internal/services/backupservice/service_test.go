@@ -218,6 +218,9 @@ func TestTopicsAreChosenByWholeNames(t *testing.T) {
 	if got := copied(t, dir); !maps.Equal(got, map[string]int{"orders": 0, "app.a": 0}) || report.UnprotectedTopics > 0 {
 		t.Errorf("the backup has %v, and the status is %+v", got, report)
 	}
+	if report.Topics != 2 || report.ClusterTopics != 5 {
+		t.Errorf("it covers %d of %d topics", report.Topics, report.ClusterTopics)
+	}
 }
 
 func TestAnOutageIsReportedAndOutlasted(t *testing.T) {
