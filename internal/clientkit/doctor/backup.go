@@ -17,37 +17,68 @@ import (
 
 const maxStatusBytes = 1 << 20
 
-// checkBackup passes on the problems that the backup service reports.
-func (e *exam) checkBackup(ctx context.Context) {
-	body, err := e.readStatus(ctx, e.BackupURL)
-	var report status.Report
-	if err == nil && (json.Unmarshal(body, &report) != nil || report.Store == "") {
-		err = errors.New("the response is not that of barnabas backup")
+// StatusReader decodes the status of the backup or the standby service into report.
+type StatusReader func(ctx context.Context, report any) error
+
+// ErrDenied is the error of a StatusReader whose user may not read the status. It says nothing about the service.
+var ErrDenied = errors.New("the service does not accept this user")
+
+// ReadBackup returns the backup's status, or the finding that says why there is none. clusterID is empty if it is unknown.
+func ReadBackup(ctx context.Context, read StatusReader, clusterID string) (report status.Report, failure *Finding) {
+	err := read(ctx, &report)
+	if err == nil && report.Store == "" {
+		err = errors.New("it sent an unexpected response, not that of barnabas backup")
 	}
 	switch {
 	case err != nil:
-		e.add(Critical, fmt.Sprintf("The backup service at %s does not report its status: %v.", e.BackupURL.Host, err),
+		return status.Report{}, serviceFailure(backupCheck, err,
 			"If barnabas backup is not running, new records are not protected: start it. Otherwise check --backup-url and the service's listeners.")
-		return
-	case report.ClusterID != "" && report.ClusterID != e.state.ClusterID:
-		e.add(Critical, fmt.Sprintf("The backup service at %s protects another cluster, %s.", e.BackupURL.Host, report.ClusterID),
-			"Check --backup-url, and bootstrap.servers of that service.")
-		return
+	case report.ClusterID != "" && clusterID != "" && report.ClusterID != clusterID:
+		return status.Report{}, &Finding{Severity: Critical, Problem: fmt.Sprintf("The backup service protects another cluster, %s.", report.ClusterID),
+			Action: "Check --backup-url, and bootstrap.servers of that service."}
+	}
+	return report, nil
+}
+
+// ReadStandby is ReadBackup for the follower. The cluster may be its source or its standby, so no ids are compared.
+func ReadStandby(ctx context.Context, read StatusReader) (report status.StandbyReport, failure *Finding) {
+	err := read(ctx, &report)
+	if err == nil && report.Phase == "" {
+		err = errors.New("it sent an unexpected response, not that of barnabas standby")
+	}
+	if err != nil {
+		return status.StandbyReport{}, serviceFailure(standbyCheck, err,
+			"If barnabas standby is not running, a promotion takes longer and longer: start it. Otherwise check --standby-url and the service's listeners.")
+	}
+	return report, nil
+}
+
+func serviceFailure(service string, err error, action string) *Finding {
+	if errors.Is(err, ErrDenied) {
+		return &Finding{Severity: Note, Unchecked: true, Problem: fmt.Sprintf("Not checked, for lack of a permission: the %s service.", service),
+			Action: "Use a login that the service accepts."}
+	}
+	return &Finding{Severity: Critical, Problem: fmt.Sprintf("The %s service does not report its status.", service), Examples: []string{err.Error()}, Action: action}
+}
+
+// checkBackup passes on the problems that the backup service reports.
+func (e *exam) checkBackup(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, e.Timeout)
+	defer cancel()
+	report, failure := ReadBackup(ctx, e.Backup, e.report.ClusterID)
+	if failure != nil {
+		e.record(*failure)
 	}
 	e.addProblems(report.Problems)
 }
 
-// checkStandby passes on the problems that the follower reports. The cluster may be its source or its standby.
+// checkStandby passes on the problems that the follower reports.
 func (e *exam) checkStandby(ctx context.Context) {
-	body, err := e.readStatus(ctx, e.StandbyURL)
-	var report status.StandbyReport
-	if err == nil && (json.Unmarshal(body, &report) != nil || report.Phase == "") {
-		err = errors.New("the response is not that of barnabas standby")
-	}
-	if err != nil {
-		e.add(Critical, fmt.Sprintf("The standby service at %s does not report its status: %v.", e.StandbyURL.Host, err),
-			"If barnabas standby is not running, a promotion takes longer and longer: start it. Otherwise check --standby-url and the service's listeners.")
-		return
+	ctx, cancel := context.WithTimeout(ctx, e.Timeout)
+	defer cancel()
+	report, failure := ReadStandby(ctx, e.Standby)
+	if failure != nil {
+		e.record(*failure)
 	}
 	e.addProblems(report.Problems)
 }
@@ -58,9 +89,20 @@ func (e *exam) addProblems(problems []status.Problem) {
 	}
 }
 
+func (e *exam) readerOf(service *url.URL) StatusReader {
+	return func(ctx context.Context, report any) error {
+		body, err := e.readStatus(ctx, service)
+		if err == nil && json.Unmarshal(body, report) != nil {
+			err = errors.New("it sent an unexpected response")
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w", service.Host, err)
+		}
+		return nil
+	}
+}
+
 func (e *exam) readStatus(ctx context.Context, service *url.URL) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, e.Timeout)
-	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, service.JoinPath(status.Path).String(), nil)
 	if err != nil {
 		return nil, err

@@ -101,10 +101,10 @@ func (e *exam) judgeReplicationOfTopics() {
 	}
 	const raise = "Run barnabas cluster rebalance --topic TOPIC --replication-factor 3."
 	e.addList(Note, internal, "Internal topics with fewer than three replicas", raise)
-	e.addList(Note, two, "Topics with two replicas, which cannot keep two copies of new records while a broker is down", raise)
-	e.addList(Note, lowMinISR, "Topics with min.insync.replicas=1, which can acknowledge a record that only one broker has",
+	e.addAffected(Note, topicsNamed(two), "Topics with two replicas, which cannot keep two copies of new records while a broker is down", raise)
+	e.addAffected(Note, topicsNamed(lowMinISR), "Topics with min.insync.replicas=1, which can acknowledge a record that only one broker has",
 		"Run "+protection.SetDefault(minISRKey, strconv.Itoa(recommendedMinISR))+", and change the topics that set their own value.")
-	e.addList(Note, highMinISR, "Topics whose min.insync.replicas needs every replica, so that each restart of a broker stops writes with acks=all",
+	e.addAffected(Note, topicsNamed(highMinISR), "Topics whose min.insync.replicas needs every replica, so that each restart of a broker stops writes with acks=all",
 		"Run barnabas topic alter TOPIC --set min.insync.replicas=2, or add a replica.")
 }
 
@@ -138,7 +138,7 @@ func (e *exam) judgeUncleanElections() {
 			unclean = append(unclean, topic)
 		}
 	}
-	e.addList(Note, unclean, "Topics that allow unclean elections, which can lose acknowledged records",
+	e.addAffected(Note, topicsNamed(unclean), "Topics that allow unclean elections, which can lose acknowledged records",
 		"Set "+uncleanKey+"=false wherever the records matter more than availability.")
 }
 

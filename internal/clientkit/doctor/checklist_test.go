@@ -90,8 +90,8 @@ func TestChecklist(t *testing.T) {
 			} else {
 				expectFindings(t, e, c.want)
 			}
-			if e.report.Status != OK {
-				t.Errorf("the status is %s", e.report.Status)
+			if e.snapshot().Status != OK {
+				t.Errorf("the status is %s", e.snapshot().Status)
 			}
 		})
 	}

@@ -180,5 +180,5 @@ func (e *exam) reportCutOff(id int32, r replication) {
 			"and records that only broker %[1]d has, which were written with acks=1, are lost. "+
 			"A partition without such a follower has no leader until the broker returns or you run an unclean election, which can also lose records written with acks=all.", id)
 	}
-	e.add(severity, problem, action+" See barnabas manual operate/doctor#a-broker-that-is-cut-off.", slices.Concat(r.stalledIn, r.droppedIn)...)
+	e.addAbout(ofBroker(id), severity, problem, action+" See barnabas manual operate/doctor#a-broker-that-is-cut-off.", slices.Concat(r.stalledIn, r.droppedIn)...)
 }

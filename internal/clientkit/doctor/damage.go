@@ -6,7 +6,6 @@ import (
 	"strconv"
 
 	"barnabas/client"
-	"barnabas/internal/base/sorting"
 )
 
 const damagedOffsetMetric = "barnabas_log_damaged_last_offset"
@@ -18,7 +17,7 @@ func (e *exam) judgeDamage(id int32, samples map[string][]sample) {
 	const replicated = "The node repairs them from a healthy replica, so start the other replicas' brokers. If this persists, its ERROR " +
 		`"cannot repair a damaged log" has the reason for each replica. If none has a copy, ` + giveUp
 	labels := regexp.MustCompile(`^\{partition="(\d{1,9})",topic="([^"]+)"}$`)
-	var sole, others []string
+	var sole, others affected
 	for _, s := range samples[damagedOffsetMetric] {
 		m := labels.FindStringSubmatch(s.labels)
 		if m == nil {
@@ -28,14 +27,12 @@ func (e *exam) judgeDamage(id int32, samples map[string][]sample) {
 		tp := client.TopicPartition{Topic: m[2], Partition: int32(number)}
 		text := fmt.Sprintf("%s (the last damaged offset is %.0f)", tp, s.value)
 		if p := e.state.Partition(tp); p != nil && len(p.Replicas) == 1 {
-			sole = append(sole, text)
+			sole.add(text, tp.Topic, id)
 		} else {
-			others = append(others, text)
+			others.add(text, tp.Topic, id)
 		}
 	}
-	sorting.Sort(sole)
-	sorting.Sort(others)
-	e.addList(Critical, sole, fmt.Sprintf("Node %d: Partitions with damaged records and no other replica to repair them from", id),
+	e.addAffected(Critical, sole.sorted(), fmt.Sprintf("Node %d: Partitions with damaged records and no other replica to repair them from", id),
 		`Consumers fail at the damage. The node's ERROR "found damaged records" names the segment. To recover, `+giveUp)
-	e.addList(Critical, others, fmt.Sprintf("Node %d: Replicas with damaged records that are not repaired yet", id), replicated)
+	e.addAffected(Critical, others.sorted(), fmt.Sprintf("Node %d: Replicas with damaged records that are not repaired yet", id), replicated)
 }

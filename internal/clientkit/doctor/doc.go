@@ -9,10 +9,12 @@
 //
 // Files:
 //
-//	doctor.go        Run and its Report
+//	doctor.go        Run and the order of its checks
+//	report.go        findings, their subjects and the verdict
 //	dial.go          why a connection fails, and which protocol an address speaks
 //	listeners.go     advertised addresses, and who responds there
 //	quorum.go        the metadata quorum
+//	lost_quorum.go   a quorum without an active controller
 //	split_quorum.go  separate quorums with one cluster id
 //	voter_addresses.go  the voters' advertised and stored addresses
 //	partitions.go    brokers, partitions, log directories and balance
@@ -28,6 +30,7 @@
 //	settings.go      protections of records that are not in force
 //	transactions.go  hanging transactions
 //	metrics.go       damage and certificates, from the admin listeners
+//	visibility.go    metrics about topics that the user may not describe
 //	known_faults.go  the faults of brokers and replicas that rule out a guess
 //	hung.go          brokers whose disk hangs
 //	strays.go        stray directories among those metrics

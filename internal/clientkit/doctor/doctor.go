@@ -23,41 +23,6 @@ import (
 	"barnabas/internal/protocol/adminconn"
 )
 
-// Severity is how urgent a finding is.
-type Severity string
-
-// The severities. Only Warning and Critical make a cluster unhealthy.
-const (
-	OK       Severity = "ok"       // of a report: no warning and nothing critical
-	Note     Severity = "note"     // may be intended, or could not be checked
-	Warning  Severity = "warning"  // the cluster works, with less redundancy or speed
-	Critical Severity = "critical" // clients fail, or data is at risk
-)
-
-func (s Severity) rank() int { return slices.Index([]Severity{OK, Note, Warning, Critical}, s) }
-
-// Finding is one problem.
-type Finding struct {
-	Severity Severity `json:"severity"`
-	Check    string   `json:"check"` // one of Report.Checks
-	Problem  string   `json:"problem"`
-	Examples []string `json:"examples,omitempty"` // at most maxExamples of the affected resources
-	Action   string   `json:"action"`
-}
-
-const maxExamples = 10
-
-// Report is the result of Run.
-type Report struct {
-	Status     Severity  `json:"status"` // OK, Warning or Critical
-	ClusterID  string    `json:"clusterId"`
-	Brokers    int       `json:"brokers"`
-	Partitions int       `json:"partitions"`
-	Addresses  int       `json:"addresses"` // how many advertised addresses were dialed
-	Checks     []string  `json:"checks"`    // the checks that were attempted
-	Findings   []Finding `json:"findings"`  // the most urgent first
-}
-
 // Options adjust Run. All are optional.
 type Options struct {
 	// SecurityProtocol is the client's security.protocol, for explaining a mismatch. The
@@ -74,6 +39,21 @@ type Options struct {
 	// BackupURL and StandbyURL are the addresses of "barnabas backup" and "barnabas standby", which are
 	// reached like an admin listener.
 	BackupURL, StandbyURL *url.URL
+	// Backup and Standby read those services in another way than through the URLs.
+	Backup, Standby StatusReader
+	// AdminAuthorization is that header for the admin listeners, instead of AdminLogin.
+	AdminAuthorization string
+	// AdminSetting says where the user sets a key for the admin listeners, with %s for the key.
+	AdminSetting string
+	// KnownBrokers are addresses that are tried if no bootstrap address works.
+	KnownBrokers []string
+	// AsUser is for a service that examines again and again for a user. The report then has only what the
+	// user's ACLs allow, and the listeners that the user's client does not use are not dialed.
+	AsUser bool
+	// Brief runs only the checks whose cost depends little on the number of partitions.
+	Brief bool
+	// Progress receives the report so far after each check but the last, on the goroutine of Run.
+	Progress func(*Report)
 }
 
 // exam is one run. The checks run one after the other; a check may use several goroutines.
@@ -117,60 +97,132 @@ func Run(ctx context.Context, conn *adminconn.Conn, o Options) *Report {
 	o.SecurityProtocol = cmp.Or(strings.ToUpper(o.SecurityProtocol), plaintext)
 	o.Timeout = cmp.Or(o.Timeout, 10*time.Second)
 	o.Observe = cmp.Or(o.Observe, 15*time.Second)
-	e := &exam{Options: o, engine: adminconn.ClientOf(conn.Engine), dialed: map[string]bool{}, speeches: map[string]speech{}, nodes: map[int32]*node{}, report: Report{Status: OK, Findings: []Finding{}}}
-	type check struct {
-		name string
-		run  func(context.Context)
-	}
-	checks := []check{
-		{"bootstrap", e.checkBootstrap}, {"listeners", e.checkListeners}, {"quorum", e.checkQuorum}, {"brokers", e.checkBrokers},
-		{"partitions", e.checkPartitions}, {"disks", e.checkDisks}, {"reassignments", e.checkReassignments}, {"throttles", e.checkThrottles},
-		{"settings", e.checkSettings}, {"balance", e.checkBalance}, {"transactions", e.checkTransactions}, {"damage", e.checkMetrics},
-		{"checklist", e.checkChecklist},
-	}
-	if o.BackupURL != nil {
-		checks = append(checks, check{name: "backup", run: e.checkBackup})
-	}
-	if o.StandbyURL != nil {
-		checks = append(checks, check{name: "standby", run: e.checkStandby})
+	o.AdminSetting = cmp.Or(o.AdminSetting, "%s in the file of --admin-config")
+	e := &exam{Options: o, engine: adminconn.ClientOf(conn.Engine), dialed: map[string]bool{}, speeches: map[string]speech{}, nodes: map[int32]*node{}, report: Report{Findings: []Finding{}}}
+	checks := e.checks()
+	for _, c := range checks {
+		e.report.pending = append(e.report.pending, c.name)
 	}
 	for _, c := range checks {
-		e.check = c.name
-		e.report.Checks = append(e.report.Checks, c.name)
-		first := len(e.report.Findings)
-		c.run(ctx)
-		sorting.SortStableFunc(e.report.Findings[first:], func(a, b Finding) int { return cmp.Compare(a.Problem, b.Problem) })
-		if e.state == nil || e.split || ctx.Err() != nil {
+		if ctx.Err() != nil {
 			break
+		}
+		if slices.Contains(e.report.pending, c.name) && (c.brief || !o.Brief) {
+			e.run(ctx, c)
 		}
 	}
 	for _, client := range e.clients {
 		client.Close()
 	}
-	sorting.SortStableFunc(e.report.Findings, func(a, b Finding) int { return b.Severity.rank() - a.Severity.rank() })
-	return &e.report
+	return e.snapshot()
+}
+
+// The checks that other code refers to.
+const (
+	listenersCheck  = "listeners"
+	partitionsCheck = "partitions"
+	backupCheck     = "backup"
+	standbyCheck    = "standby"
+)
+
+type check struct {
+	name  string
+	run   func(context.Context)
+	brief bool // Options.Brief includes it
+}
+
+func (e *exam) checks() []check {
+	checks := []check{
+		{name: "bootstrap", run: e.checkBootstrap, brief: true},
+		{name: listenersCheck, run: e.checkListeners, brief: true},
+		{name: "quorum", run: e.checkQuorum, brief: true},
+		{name: "brokers", run: e.checkBrokers},
+		{name: partitionsCheck, run: e.checkPartitions},
+		{name: "disks", run: e.checkDisks},
+		{name: "reassignments", run: e.checkReassignments},
+		{name: "throttles", run: e.checkThrottles},
+		{name: "settings", run: e.checkSettings},
+		{name: "balance", run: e.checkBalance},
+		{name: "transactions", run: e.checkTransactions},
+		{name: "damage", run: e.checkMetrics},
+		{name: "checklist", run: e.checkChecklist},
+	}
+	if e.BackupURL != nil {
+		e.Backup = e.readerOf(e.BackupURL)
+	}
+	if e.StandbyURL != nil {
+		e.Standby = e.readerOf(e.StandbyURL)
+	}
+	if e.Backup != nil {
+		checks = append(checks, check{name: backupCheck, run: e.checkBackup, brief: true})
+	}
+	if e.Standby != nil {
+		checks = append(checks, check{name: standbyCheck, run: e.checkStandby, brief: true})
+	}
+	return checks
+}
+
+// run runs one check. Without one usable view of the cluster, only those of the services remain after it.
+func (e *exam) run(ctx context.Context, c check) {
+	e.check = c.name
+	e.report.Checks = append(e.report.Checks, c.name)
+	first := len(e.report.Findings)
+	c.run(ctx)
+	sorting.SortStableFunc(e.report.Findings[first:], func(a, b Finding) int { return cmp.Compare(a.Problem, b.Problem) })
+	if ctx.Err() != nil {
+		return // it may not have finished
+	}
+	e.report.unreachable = e.state == nil
+	e.report.pending = slices.DeleteFunc(e.report.pending, func(name string) bool {
+		needsCluster := name != backupCheck && name != standbyCheck
+		return name == c.name || (needsCluster && (e.state == nil || e.split))
+	})
+	if e.Progress != nil && !e.report.Finished() {
+		e.Progress(e.snapshot())
+	}
+}
+
+// snapshot returns a copy of the report that later checks do not change. Its maps are written only once.
+func (e *exam) snapshot() *Report {
+	r := e.report
+	r.Checks = slices.Clone(r.Checks)
+	r.Findings = slices.Clone(r.Findings)
+	r.pending = slices.Clone(r.pending)
+	r.conclude()
+	return &r
+}
+
+func (e *exam) record(f Finding) {
+	f.Check = e.check
+	f.Examples = slices.Clone(f.Examples[:min(len(f.Examples), maxExamples)])
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.report.Findings = append(e.report.Findings, f)
 }
 
 func (e *exam) add(severity Severity, problem, action string, examples ...string) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.report.Findings = append(e.report.Findings, Finding{
-		Severity: severity,
-		Check:    e.check,
-		Problem:  problem,
-		Examples: slices.Clone(examples[:min(len(examples), maxExamples)]),
-		Action:   action,
-	})
-	if severity != Note && severity.rank() > e.report.Status.rank() {
-		e.report.Status = severity
-	}
+	e.addAbout(Subjects{}, severity, problem, action, examples...)
+}
+
+func (e *exam) addAbout(subjects Subjects, severity Severity, problem, action string, examples ...string) {
+	e.record(Finding{Subjects: subjects, Severity: severity, Problem: problem, Examples: examples, Action: action})
 }
 
 // addList adds a finding about some resources, if there are any. The problem ends with their number.
 func (e *exam) addList(severity Severity, resources []string, problem, action string) {
-	if len(resources) > 0 {
-		e.add(severity, fmt.Sprintf("%s: %d.", problem, len(resources)), action, resources...)
+	e.addAffected(severity, affected{texts: resources}, problem, action)
+}
+
+// addAffected is addList for resources of topics and brokers.
+func (e *exam) addAffected(severity Severity, resources affected, problem, action string) {
+	if len(resources.texts) > 0 {
+		e.addAbout(resources.Subjects, severity, fmt.Sprintf("%s: %d.", problem, len(resources.texts)), action, resources.texts...)
 	}
+}
+
+// addUnchecked reports that something could not be checked.
+func (e *exam) addUnchecked(severity Severity, problem, action string, examples ...string) {
+	e.record(Finding{Severity: severity, Problem: problem, Examples: examples, Action: action, Unchecked: true})
 }
 
 func isDenied(err error) bool {
@@ -181,12 +233,12 @@ func isDenied(err error) bool {
 // be the cause, unless the user lacks a permission or the broker a request.
 func (e *exam) skipped(what string, err error) {
 	if isDenied(err) {
-		e.add(Note, fmt.Sprintf("Not checked, for lack of a permission: %s.", what),
+		e.addUnchecked(Note, fmt.Sprintf("Not checked, for lack of a permission: %s.", what),
 			"Use a principal with Describe and DescribeConfigs on the cluster and on all topics; hanging transactions also need Read on the topics.")
 	} else if errors.Is(err, kerr.UnsupportedVersion) {
-		e.add(Note, fmt.Sprintf("Not checked, because the broker is too old: %s.", what), "Upgrade the broker to have it checked.")
+		e.addUnchecked(Note, fmt.Sprintf("Not checked, because the broker is too old: %s.", what), "Upgrade the broker to have it checked.")
 	} else {
-		e.add(Warning, fmt.Sprintf("Not checked: %s (%v).", what, err), "Solve the other problems first, or allow more time with --timeout.")
+		e.addUnchecked(Warning, fmt.Sprintf("Not checked: %s (%v).", what, err), "Solve the other problems first, or allow more time with barnabas doctor --timeout.")
 	}
 }
 

@@ -189,7 +189,10 @@ func TestFailuresOfNodes(t *testing.T) {
 
 	must(t, c.Node(2).Crash())
 	p.options.Timeout = time.Second
-	p.expect(Critical, "critical quorum: No active controller responds")
+	r := p.expect(Critical, "critical quorum: No active controller responds", "[broker 2 does not respond broker 3 does not respond the controller at")
+	if r.Presences[1] != Responds || r.Presences[2] != Silent || r.Presences[3] != Down || r.Conditions != nil {
+		t.Errorf("without a quorum, the brokers are %v and the partitions %v", r.Presences, r.Conditions)
+	}
 }
 
 func TestAThrottleThatStallsAReassignment(t *testing.T) {

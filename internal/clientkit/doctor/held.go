@@ -19,10 +19,10 @@ func (e *exam) judgeHeldTopics() {
 		}
 	}
 	sorting.Sort(followed)
-	e.addList(Note, followed, "Topics of a standby, which cannot be read or written until they are promoted",
+	e.addAffected(Note, topicsNamed(followed), "Topics of a standby, which cannot be read or written until they are promoted",
 		"Nothing while the source is in use. With --standby-url, doctor checks that they keep up. To move their clients here, run barnabas cluster promote.")
 	sorting.Sort(held)
-	e.addList(Warning, held, "Topics that a restore holds, which cannot be read or written until it has finished",
+	e.addAffected(Warning, topicsNamed(held), "Topics that a restore holds, which cannot be read or written until it has finished",
 		"If the restore was interrupted, run the same command again, which continues it, or delete the topics. To use a topic with the records that it has so far, "+
 			"run barnabas configs --bootstrap-server HOST:PORT --alter --topic TOPIC --delete-config "+kafka.RestoreInProgressKey+".")
 }

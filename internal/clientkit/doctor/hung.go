@@ -15,6 +15,6 @@ const (
 // judgeHungDisks reports the directories whose writes hang.
 func (e *exam) judgeHungDisks() {
 	for _, id := range sorting.Keys(e.disks) {
-		e.addList(Critical, e.disks[id].hung, fmt.Sprintf("Broker %d has log directories whose writes hang", id), hungAction)
+		e.addAffected(Critical, affected{Subjects: ofBroker(id), texts: e.disks[id].hung}, fmt.Sprintf("Broker %d has log directories whose writes hang", id), hungAction)
 	}
 }

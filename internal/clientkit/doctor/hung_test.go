@@ -26,7 +26,7 @@ func TestHungDirectoryIsNamedOnceWithItsNode(t *testing.T) {
 	e.judgeMetrics(2, samples, time.Now())
 	e.judgeMetrics(3, samples, time.Now()) // a controller, which has only its metrics
 	got := e.report.Findings
-	if len(got) != 2 || e.report.Status != Critical {
+	if len(got) != 2 || e.snapshot().Status != Critical {
 		t.Fatalf("got %s", lines(&e.report))
 	}
 	if !strings.HasPrefix(got[0].Problem, "Broker 2 ") || !slices.Equal(got[0].Examples, []string{"/bad"}) || !strings.HasPrefix(got[1].Problem, "Node 3: ") {

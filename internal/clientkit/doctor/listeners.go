@@ -46,16 +46,18 @@ func identify(ctx context.Context, route kmsg.Requestor) (identity, error) {
 	return who, err
 }
 
-// checkBootstrap tries every bootstrap address, and reads the state through the first that works.
-func (e *exam) checkBootstrap(ctx context.Context) {
-	seeds := e.engine.OptValue(kgo.SeedBrokers).([]string)
-	type outcome struct {
-		identity
-		route         kmsg.Requestor
-		cause, action string
-	}
-	outcomes := make([]outcome, len(seeds))
-	inParallel(seeds, func(i int, address string) {
+// attempt is the outcome of connecting to an address. Its cause is empty if a broker responded.
+type attempt struct {
+	identity
+	route         kmsg.Requestor
+	cause, action string
+}
+
+func (a attempt) works() bool { return a.cause == "" }
+
+func (e *exam) tryAddresses(ctx context.Context, addresses []string) []attempt {
+	outcomes := make([]attempt, len(addresses))
+	inParallel(addresses, func(i int, address string) {
 		o := &outcomes[i]
 		err := error(nil)
 		o.route = e.connect(address, false)
@@ -67,7 +69,29 @@ func (e *exam) checkBootstrap(ctx context.Context) {
 			o.action = "Use the port of a broker listener."
 		}
 	})
-	first := slices.IndexFunc(outcomes, func(o outcome) bool { return o.cause == "" })
+	return outcomes
+}
+
+// trySeeds tries the bootstrap addresses. If none works, it adds the first of the known brokers that does.
+func (e *exam) trySeeds(ctx context.Context) ([]string, []attempt) {
+	seeds := slices.Clone(e.engine.OptValue(kgo.SeedBrokers).([]string))
+	outcomes := e.tryAddresses(ctx, seeds)
+	if slices.ContainsFunc(outcomes, attempt.works) {
+		return seeds, outcomes
+	}
+	others := slices.DeleteFunc(slices.Clone(e.KnownBrokers), func(address string) bool { return slices.Contains(seeds, address) })
+	for i, o := range e.tryAddresses(ctx, others) {
+		if o.works() {
+			return append(seeds, others[i]), append(outcomes, o)
+		}
+	}
+	return seeds, outcomes
+}
+
+// checkBootstrap tries every bootstrap address, and reads the state through the first that works.
+func (e *exam) checkBootstrap(ctx context.Context) {
+	seeds, outcomes := e.trySeeds(ctx)
+	first := slices.IndexFunc(outcomes, attempt.works)
 	severity := Warning
 	if first < 0 {
 		severity = Critical
@@ -90,7 +114,7 @@ func (e *exam) checkBootstrap(ctx context.Context) {
 	e.seed = seeds[first]
 	state, err := balance.ReadState(ctx, e.bootstrap, nil)
 	if err != nil {
-		e.add(Critical, fmt.Sprintf("The bootstrap address %s does not return the cluster's metadata (%v).", seeds[first], err), "Read the node's log, or allow more time with --timeout.")
+		e.add(Critical, fmt.Sprintf("The bootstrap address %s does not return the cluster's metadata (%v).", seeds[first], err), "Read the node's log, or allow more time with barnabas doctor --timeout.")
 		return
 	}
 	e.state = state
@@ -109,6 +133,8 @@ const (
 	offsetsFactorKey      = "offsets.topic.replication.factor"
 	transactionsFactorKey = "transaction.state.log.replication.factor"
 
+	refusesButLive = "The controller counts the broker as live. Unless it has just stopped, its advertised.listeners is wrong, listeners does not bind " +
+		"this port on this interface, or a container does not publish it. Correct that and restart the broker."
 	fixAdvertised = "Set advertised.listeners on that node to an address that leads to it and to no other node, and restart it."
 )
 
@@ -120,19 +146,19 @@ func (e *exam) verify(ctx context.Context, id int32, address, subject string, ro
 		return nil, err
 	}
 	if who.cluster != "" && who.cluster != e.state.ClusterID {
-		e.add(Critical, fmt.Sprintf("%s leads to another cluster, %s. Clients would read and write there.", subject, who.cluster), fixAdvertised)
+		e.addAbout(e.ofNode(id), Critical, fmt.Sprintf("%s leads to another cluster, %s. Clients would read and write there.", subject, who.cluster), fixAdvertised)
 		return nil, nil
 	}
 	// No response names its sender, but a node describes only its own configuration.
 	name := strconv.Itoa(int(id))
-	settings, err := balance.ReadSettings(ctx, route, kmsg.ConfigResourceTypeBroker, []string{name}, append(slices.Concat(protection.KeyNames(), checklistKeys()), rolesKey, tieringKey,
+	settings, err := balance.ReadSettings(ctx, route, kmsg.ConfigResourceTypeBroker, []string{name}, append(slices.Concat(protection.KeyNames(), checklistKeys()), rolesKey, tieringKey, votersKey, quorumBootstrapKey,
 		advertisedKey, listenersKey, protocolMapKey, adminListenerKey, transactionMaxKey, offsetsFactorKey, transactionsFactorKey, shareFactorKey, balance.LeaderRateKey, balance.FollowerRateKey)...)
 	if errors.Is(err, kerr.InvalidRequest) {
 		other := "another node"
 		if m := regexp.MustCompile(`expected (\d+)`).FindStringSubmatch(err.Error()); m != nil {
 			other = "node " + m[1]
 		}
-		e.add(Critical, fmt.Sprintf("%s leads to %s.", subject, other), fixAdvertised)
+		e.addAbout(e.ofNode(id), Critical, fmt.Sprintf("%s leads to %s.", subject, other), fixAdvertised)
 		return nil, nil
 	} else if err != nil && !isDenied(err) {
 		return nil, err
@@ -154,12 +180,11 @@ func (e *exam) checkListeners(ctx context.Context) {
 		if err != nil {
 			cause, action := e.explain(ctx, address, err)
 			if errors.Is(err, posix.ECONNREFUSED) {
-				action = "The controller counts the broker as live. Unless it has just stopped, its advertised.listeners is wrong, listeners does not bind " +
-					"this port on this interface, or a container does not publish it. Correct that and restart the broker."
+				action = refusesButLive
 			} else {
 				action += " If the address is wrong, correct advertised.listeners on that broker."
 			}
-			e.add(Critical, fmt.Sprintf("%s %s. Clients here cannot use the partitions that it leads.", subject, cause), action)
+			e.addAbout(ofBroker(id), Critical, fmt.Sprintf("%s %s. Clients here cannot use the partitions that it leads.", subject, cause), action)
 		}
 		e.mu.Lock()
 		defer e.mu.Unlock()
@@ -173,8 +198,31 @@ func (e *exam) checkListeners(ctx context.Context) {
 	if denied {
 		e.skipped("which broker responds at each address, its other listeners, its throttle rates and its damage", kerr.ClusterAuthorizationFailed)
 	}
+	e.judgePresences()
 	e.checkLoopback()
 	e.checkEndpoints(ctx, others)
+}
+
+func (e *exam) judgePresences() {
+	e.report.Presences = map[int32]Presence{}
+	for _, b := range e.state.Brokers {
+		switch {
+		case !b.Live:
+			e.report.Presences[b.ID] = Down
+		case e.nodes[b.ID] == nil:
+			e.report.Presences[b.ID] = Silent
+		default:
+			e.report.Presences[b.ID] = Responds
+		}
+	}
+}
+
+// ofNode returns a node as the subject of a finding, unless it is only a controller.
+func (e *exam) ofNode(id int32) Subjects {
+	if e.state != nil && e.state.Broker(id) != nil {
+		return ofBroker(id)
+	}
+	return Subjects{}
 }
 
 // checkLoopback finds brokers that only clients on their own machine can use, beside others.
@@ -227,6 +275,9 @@ func (n *node) endpoints(id int32) (list []endpoint) {
 // checkEndpoints dials listeners that are meant for other nodes or other clients. They get no
 // credentials, and it can be right that they are unreachable from here.
 func (e *exam) checkEndpoints(ctx context.Context, endpoints []endpoint) {
+	if e.AsUser {
+		return
+	}
 	endpoints = slices.DeleteFunc(endpoints, func(p endpoint) bool {
 		key := fmt.Sprint(p.node, " ", p.address)
 		seen := e.dialed[key]

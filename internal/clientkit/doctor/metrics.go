@@ -90,6 +90,9 @@ func (e *exam) scrapeAll(ctx context.Context) {
 		defer e.mu.Unlock()
 		e.scrapes[id] = scraped{samples: samples, err: err}
 	})
+	if e.AsUser {
+		e.hideForeignTopics(ctx)
+	}
 }
 
 // checkMetrics judges what the admin listeners report.
@@ -108,9 +111,14 @@ func (e *exam) checkMetrics(ctx context.Context) {
 			unreached = append(unreached, fmt.Sprint("broker ", id))
 		}
 	}
-	e.addList(Note, unreached, "Brokers whose disks and damage were not checked, because their advertised address does not work", "Run doctor again when it does.")
-	e.addList(Note, failures, "Nodes whose damage and certificates were not checked, because their admin listener cannot be read",
-		"Run doctor on the node, or bind barnabas.admin.listener to an address that is reachable from here. --admin-config sets TLS and a login.")
+	if len(unreached) > 0 {
+		e.addUnchecked(Note, fmt.Sprintf("Brokers whose disks and damage were not checked, because their advertised address does not work: %d.", len(unreached)),
+			"Run doctor again when it does.", unreached...)
+	}
+	if len(failures) > 0 {
+		e.addUnchecked(Note, fmt.Sprintf("Nodes whose damage and certificates were not checked, because their admin listener cannot be read: %d.", len(failures)),
+			"Run doctor on the node, or bind barnabas.admin.listener to an address that is reachable from here. For TLS and a login, set "+e.adminSetting("ssl.* and basic.auth.user.info")+".", failures...)
+	}
 }
 
 func (e *exam) judgeMetrics(id int32, samples map[string][]sample, now time.Time) {
@@ -132,7 +140,7 @@ func (e *exam) judgeMetrics(id int32, samples map[string][]sample, now time.Time
 			if rule.name == lostMetric {
 				count = "at least " + count
 			}
-			e.add(rule.severity, fmt.Sprintf("Node %d: %s: %s.", id, rule.problem, count), rule.action, examples...)
+			e.addAbout(e.ofNode(id), rule.severity, fmt.Sprintf("Node %d: %s: %s.", id, rule.problem, count), rule.action, examples...)
 		}
 	}
 	e.judgeCertificates(id, samples[certificateMetric], now)
@@ -172,9 +180,11 @@ func (e *exam) judgeCertificates(id int32, samples []sample, now time.Time) {
 		case left >= notice:
 			continue
 		}
-		e.add(severity, fmt.Sprintf("Node %d: a certificate %s on %s.", id, verb, expiry.Format(time.DateOnly)), action, stores[g]...)
+		e.addAbout(e.ofNode(id), severity, fmt.Sprintf("Node %d: a certificate %s on %s.", id, verb, expiry.Format(time.DateOnly)), action, stores[g]...)
 	}
 }
+
+func (e *exam) adminSetting(key string) string { return fmt.Sprintf(e.AdminSetting, key) }
 
 // adminAddress returns where this machine reaches a node's admin listener.
 func adminAddress(listener, nodeHost string) (string, error) {
@@ -221,16 +231,18 @@ func (e *exam) scrape(ctx context.Context, id int32, listener string) (map[strin
 	}
 	if user, password, ok := strings.Cut(e.AdminLogin, ":"); ok {
 		req.SetBasicAuth(user, password)
+	} else if e.AdminAuthorization != "" {
+		req.Header.Set("Authorization", e.AdminAuthorization)
 	}
 	resp, err := httpclient.New(options).Transport.RoundTrip(req)
 	if _, ok := errors.AsType[tls.RecordHeaderError](err); ok {
-		return nil, fmt.Errorf("%s does not use HTTPS; remove the ssl.* keys from the file of --admin-config", address)
+		return nil, fmt.Errorf("%s does not use HTTPS; remove %s", address, e.adminSetting("ssl.*"))
 	}
 	if rejected, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
 		if invalid, ok := errors.AsType[x509.CertificateInvalidError](err); ok && invalid.Reason == x509.Expired {
 			return nil, fmt.Errorf("%s has a certificate or an authority that is not valid now (%w); see barnabas secure renew", address, invalid)
 		}
-		return nil, fmt.Errorf("%s has a certificate that this client rejects (%w); it must name this host, and ssl.truststore.location in the file of --admin-config must have its authority", address, rejected.Err)
+		return nil, fmt.Errorf("%s has a certificate that this client rejects (%w); it must name this host, and %s must have its authority", address, rejected.Err, e.adminSetting("ssl.truststore.location"))
 	}
 	if err != nil {
 		return nil, err
@@ -241,9 +253,9 @@ func (e *exam) scrape(ctx context.Context, id int32, listener string) (map[strin
 	}
 	switch {
 	case resp.StatusCode == http.StatusBadRequest && e.AdminTLS == nil:
-		return nil, fmt.Errorf("%s expects HTTPS; give --admin-config a file with ssl.truststore.location, such as admin-http.properties of barnabas secure", address)
+		return nil, fmt.Errorf("%s expects HTTPS; set %s, as admin-http.properties of barnabas secure does", address, e.adminSetting("ssl.truststore.location"))
 	case resp.StatusCode == http.StatusUnauthorized:
-		return nil, fmt.Errorf("%s needs a valid login; set basic.auth.user.info in the file of --admin-config", address)
+		return nil, fmt.Errorf("%s needs a valid login; set %s", address, e.adminSetting("basic.auth.user.info"))
 	case resp.StatusCode != http.StatusOK:
 		return nil, fmt.Errorf("%s responds with status %d", address, resp.StatusCode)
 	}

@@ -14,37 +14,37 @@ import (
 )
 
 func (e *exam) checkReassignments(ctx context.Context) {
-	var blocked, running []string
+	var blocked, running affected
 	var copying []balance.Partition
 	for _, p := range e.state.Partitions {
 		switch down := slices.IndexFunc(p.Adding, func(id int32) bool { return !e.state.IsLive(id) }); {
 		case !p.Moving():
 		case p.Leader < 0:
-			blocked = append(blocked, fmt.Sprintf("%s has no leader", p.TopicPartition))
+			blocked.add(fmt.Sprintf("%s has no leader", p.TopicPartition), p.Topic)
 		case down >= 0:
-			blocked = append(blocked, fmt.Sprintf("%s moves to broker %d, which %s", p.TopicPartition, p.Adding[down], e.replicaFault(e.state, &p, p.Adding[down])))
+			blocked.add(fmt.Sprintf("%s moves to broker %d, which %s", p.TopicPartition, p.Adding[down], e.replicaFault(e.state, &p, p.Adding[down])), p.Topic, p.Adding[down])
 		default:
 			copying = append(copying, p)
 		}
 	}
 	stalled := e.stalledBrokers(ctx, copying)
-	var slow []string
+	var slow affected
 	for _, p := range copying {
 		line := fmt.Sprintf("%s to %v", p.TopicPartition, p.Target())
 		standsStill := slices.ContainsFunc(p.Adding, func(id int32) bool { _, ok := stalled[id]; return ok })
 		switch id, fault := e.firstFault(&p, append([]int32{p.Leader}, p.Adding...)); {
 		case !standsStill:
-			running = append(running, line)
+			running.add(line, p.Topic)
 		case fault != "":
-			blocked = append(blocked, fmt.Sprintf("%s waits for broker %d, which %s", p.TopicPartition, id, fault))
+			blocked.add(fmt.Sprintf("%s waits for broker %d, which %s", p.TopicPartition, id, fault), p.Topic, id)
 		default:
-			slow = append(slow, line)
+			slow.add(line, p.Topic)
 		}
 	}
-	e.addList(Warning, blocked, "Reassignments that cannot finish", "Start or repair the broker, or cancel them with --cancel of barnabas cluster rebalance or reassign-partitions, whichever started them.")
-	e.addList(Warning, slow, fmt.Sprintf("Reassignments that came no closer to their end in %s", e.Observe),
+	e.addAffected(Warning, blocked, "Reassignments that cannot finish", "Start or repair the broker, or cancel them with --cancel of barnabas cluster rebalance or reassign-partitions, whichever started them.")
+	e.addAffected(Warning, slow, fmt.Sprintf("Reassignments that came no closer to their end in %s", e.Observe),
 		"The throttle must be higher than the rate at which producers write to these partitions: repeat the command that started them with a higher --throttle. Otherwise read the logs of the new replicas' brokers.")
-	e.addList(Note, running, "Running reassignments", "If barnabas cluster rebalance or drain was interrupted, run it again to finish.")
+	e.addAffected(Note, running, "Running reassignments", "If barnabas cluster rebalance or drain was interrupted, run it again to finish.")
 }
 
 // stalledBrokers watches the brokers that receive replicas until each one's backlog has shrunk,

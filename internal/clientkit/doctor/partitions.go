@@ -33,7 +33,7 @@ func (e *exam) checkBrokers(ctx context.Context) {
 		switch {
 		case b.Live, e.isHung(b.ID):
 		case replicas[b.ID] == 0:
-			e.add(Warning, fmt.Sprintf("Broker %d is fenced. It holds no replicas, but can be given those of new topics.", b.ID),
+			e.addAbout(ofBroker(b.ID), Warning, fmt.Sprintf("Broker %d is fenced. It holds no replicas, but can be given those of new topics.", b.ID),
 				fmt.Sprintf("Start it, or remove it for good with barnabas cluster unregister --id %d.", b.ID))
 		default:
 			drain := "run"
@@ -45,7 +45,7 @@ func (e *exam) checkBrokers(ctx context.Context) {
 				action += " A drain cannot move its partitions that have no leader, so follow the advice for those first. " +
 					"One that has no other replica gets a leader, without its records, only from a new node with this id."
 			}
-			e.add(Warning, fmt.Sprintf("Broker %d is down, fenced or unregistered. Replicas on it: %d.", b.ID, replicas[b.ID]), action)
+			e.addAbout(ofBroker(b.ID), Warning, fmt.Sprintf("Broker %d is down, fenced or unregistered. Replicas on it: %d.", b.ID, replicas[b.ID]), action)
 		}
 	}
 	e.checkInternalTopic(Critical, "__consumer_offsets", offsetsFactorKey, "Consumer groups")
@@ -95,20 +95,36 @@ func (e *exam) checkPartitions(ctx context.Context) {
 	e.scrapeAll(ctx) // for strays and known faults
 	e.checkRecoveringLeaders(ctx)
 	e.checkCutOffBrokers(ctx)
+	e.countConditions()
 	e.judgePartitions()
 	e.judgeTieredTopics()
 	e.judgeHeldTopics()
 	e.checkShareStateWrites(ctx)
 }
 
+func (e *exam) conditionOf(p *balance.Partition) Condition {
+	minISR, _ := strconv.Atoi(e.topics[p.Topic][minISRKey].Value) // 0 if unknown
+	return ConditionOf(p, minISR)
+}
+
+// countConditions counts nothing without an active controller, when a dead broker keeps its place in the metadata.
+func (e *exam) countConditions() {
+	if e.leaderless {
+		return
+	}
+	e.report.Conditions = map[Condition]int{InSync: 0}
+	for i := range e.state.Partitions {
+		e.report.Conditions[e.conditionOf(&e.state.Partitions[i])]++
+	}
+}
+
 func (e *exam) judgePartitions() {
 	strays := e.straysByNumber()
-	var withStray, offline, unconfirmed, underMin, under, atMin, single []string
+	var withStray, offline, unconfirmed, underMin, under, atMin, single affected
 	var unexplained, unexplainedTiered bool // a replica is out of sync without a known fault
 	for _, p := range e.state.Partitions {
-		minISR, _ := strconv.Atoi(e.topics[p.Topic][minISRKey].Value) // 0 if unknown
 		factor := len(p.Replicas) - len(p.Adding)
-		condition := ConditionOf(&p, minISR)
+		condition := e.conditionOf(&p)
 		missing := slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool { return !isMissing(&p, id) })
 		lacks := func() string { return e.describeMissing(&p, missing) }
 		if e.hasUnexplained(&p, missing) {
@@ -121,20 +137,20 @@ func (e *exam) judgePartitions() {
 		}
 		switch {
 		case itsStrays != "":
-			withStray = append(withStray, fmt.Sprintf("%s (%s; replicas: %s)", p.TopicPartition, itsStrays, e.describeReplicas(&p, p.Replicas)))
+			withStray.add(fmt.Sprintf("%s (%s; replicas: %s)", p.TopicPartition, itsStrays, e.describeReplicas(&p, p.Replicas)), p.Topic, p.Replicas...)
 		case p.Leader < 0 && len(p.Offline) == 0 && !slices.ContainsFunc(p.Replicas, func(id int32) bool { return !e.state.IsLive(id) || e.diskFault(id) != "" }):
-			unconfirmed = append(unconfirmed, fmt.Sprintf("%s (replicas: %s)", p.TopicPartition, e.describeReplicas(&p, p.Replicas)))
+			unconfirmed.add(fmt.Sprintf("%s (replicas: %s)", p.TopicPartition, e.describeReplicas(&p, p.Replicas)), p.Topic, p.Replicas...)
 		case p.Leader < 0:
-			offline = append(offline, fmt.Sprintf("%s (replicas: %s)", p.TopicPartition, e.describeReplicas(&p, p.Replicas)))
+			offline.add(fmt.Sprintf("%s (replicas: %s)", p.TopicPartition, e.describeReplicas(&p, p.Replicas)), p.Topic, p.Replicas...)
 		case condition == RefusesWrites:
-			underMin = append(underMin, lacks())
+			underMin.add(lacks(), p.Topic, missing...)
 		case condition == AtMinimum:
-			atMin = append(atMin, lacks())
+			atMin.add(lacks(), p.Topic, missing...)
 		case condition == UnderReplicated:
-			under = append(under, lacks())
+			under.add(lacks(), p.Topic, missing...)
 		}
 		if p.Partition == 0 && factor == 1 && len(e.state.Brokers) > 1 {
-			single = append(single, p.Topic)
+			single.add(p.Topic, p.Topic)
 		}
 	}
 	const elect = "barnabas leader-election --bootstrap-server HOST:PORT --election-type unclean --all-topic-partitions"
@@ -146,22 +162,22 @@ func (e *exam) judgePartitions() {
 		restore += " A new or wiped replica of a tiered topic also cannot catch up while its broker cannot read the remote store."
 	}
 	caution := e.strayCaution()
-	if len(withStray) > 0 {
+	if len(withStray.texts) > 0 {
 		caution += "The election would include the partitions that have a stray, so deal with those first. "
 	}
-	e.addList(Critical, withStray, "Partitions without a leader that have a stray directory, which may have records that their replicas lack",
+	e.addAffected(Critical, withStray, "Partitions without a leader that have a stray directory, which may have records that their replicas lack",
 		"An election ignores strays. Start the brokers that are down, and compare the stray with the replicas: barnabas dump-log --files 'DIRECTORY/*.log' shows the offsets. "+
 			"If it has more, follow "+strayProcedure+". Only then run "+elect+", which elects the best live replica; records that only a missing one has are lost.")
-	e.addList(Critical, offline, "Partitions without a leader, which cannot be read or written",
+	e.addAffected(Critical, offline, "Partitions without a leader, which cannot be read or written",
 		"Start the brokers that hold them, or repair their log directories. A replica that is down may have records that the others lack, so those that run are not elected. "+
 			caution+"If a replica will not return, "+elect+" elects the best live replica; records that only the missing one has are lost.")
-	e.addList(Critical, unconfirmed, "Partitions without a leader although all replicas run, because none is known to have every record",
+	e.addAffected(Critical, unconfirmed, "Partitions without a leader although all replicas run, because none is known to have every record",
 		"Usually the last leader and another replica have come back with new disks. Check that every broker has its volumes mounted and all its directories in log.dirs. "+caution+"Then "+elect+
 			" compares the logs and elects the best; only records that no replica has now are lost.")
-	e.addList(Critical, underMin, "Partitions below min.insync.replicas, which reject writes with acks=all", restore)
-	e.addList(Warning, atMin, "Under-replicated partitions that reject writes with acks=all if one more replica fails", restore)
-	e.addList(Warning, under, "Under-replicated partitions", restore)
-	e.addList(Note, single, "Topics with one replica, which are lost with one disk", "Raise their replication factor with barnabas cluster rebalance --topic TOPIC --replication-factor N.")
+	e.addAffected(Critical, underMin, "Partitions below min.insync.replicas, which reject writes with acks=all", restore)
+	e.addAffected(Warning, atMin, "Under-replicated partitions that reject writes with acks=all if one more replica fails", restore)
+	e.addAffected(Warning, under, "Under-replicated partitions", restore)
+	e.addAffected(Note, single, "Topics with one replica, which are lost with one disk", "Raise their replication factor with barnabas cluster rebalance --topic TOPIC --replication-factor N.")
 }
 
 // hasUnexplained reports whether one of the replicas that are missing from an ISR has no known reason for that.
@@ -221,14 +237,14 @@ func (e *exam) judgeDisks() {
 			switch {
 			case d.Hung: // the brokers check has reported it
 			case d.Offline:
-				e.add(Critical, subject+" is offline.", "The broker's first ERROR line with this path names the failure. Stop the broker, and repair or replace the disk. "+
+				e.addAbout(ofBroker(b.ID), Critical, subject+" is offline.", "The broker's first ERROR line with this path names the failure. Stop the broker, and repair or replace the disk. "+
 					"Format a new one with barnabas storage format --ignore-formatted. Then start the broker; it copies the partitions that have another replica.")
 			case d.Total > 0 && d.Usable >= 0 && d.Usable < d.Total/100*freeWarning:
 				severity := Warning
 				if d.Usable < d.Total/100*freeCritical {
 					severity = Critical
 				}
-				e.add(severity, fmt.Sprintf("%s is nearly full: %s of %s are free.", subject, balance.FormatBytes(d.Usable), balance.FormatBytes(d.Total)),
+				e.addAbout(ofBroker(b.ID), severity, fmt.Sprintf("%s is nearly full: %s of %s are free.", subject, balance.FormatBytes(d.Usable), balance.FormatBytes(d.Total)),
 					"barnabas log-dirs --describe lists the sizes. Lower the retention of large topics, add space, or add a broker and run barnabas cluster rebalance.")
 			}
 		}
@@ -254,23 +270,23 @@ func (e *exam) checkBalance(context.Context) {
 		return
 	}
 	const rebalance = "barnabas cluster rebalance shows the moves that correct this."
-	var crowded, uneven, misled []string
+	var crowded, uneven, misled affected
 	for _, partition := range p.RackRepairs {
-		crowded = append(crowded, fmt.Sprintf("%s (replicas: %v)", partition, partition.Replicas))
+		crowded.add(fmt.Sprintf("%s (replicas: %v)", partition, partition.Replicas), partition.Topic)
 	}
 	for _, b := range p.Brokers {
 		if isUneven(b) {
-			uneven = append(uneven, fmt.Sprintf("broker %d has %s; its share is %s", b.ID, describeLoad(b.Before), describeLoad(b.After)))
+			uneven.addBroker(fmt.Sprintf("broker %d has %s; its share is %s", b.ID, describeLoad(b.Before), describeLoad(b.After)), b.ID)
 		}
 	}
 	for i := range e.state.Partitions {
 		if p := &e.state.Partitions[i]; p.NeedsElection() {
-			misled = append(misled, p.String())
+			misled.add(p.String(), p.Topic)
 		}
 	}
-	e.addList(Warning, crowded, "Partitions that have more replicas in one rack than necessary", rebalance)
-	e.addList(Warning, uneven, "Brokers that hold much more or less than their share", rebalance+" If you drained a broker to remove it, stop and unregister it instead.")
-	e.addList(Note, misled, "Partitions that are not led by their preferred replica",
+	e.addAffected(Warning, crowded, "Partitions that have more replicas in one rack than necessary", rebalance)
+	e.addAffected(Warning, uneven, "Brokers that hold much more or less than their share", rebalance+" If you drained a broker to remove it, stop and unregister it instead.")
+	e.addAffected(Note, misled, "Partitions that are not led by their preferred replica",
 		"The controller corrects this within minutes unless auto.leader.rebalance.enable is false; barnabas cluster rebalance does it now.")
 }
 

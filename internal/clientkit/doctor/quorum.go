@@ -93,10 +93,7 @@ func (e *exam) checkQuorum(ctx context.Context) {
 		e.skipped("the metadata quorum", err)
 		return
 	case err != nil:
-		e.leaderless = true
-		e.add(Critical, fmt.Sprintf("No active controller responds (%v). Leaders, ISRs and topics cannot change, and the rest of this report may be outdated.", err),
-			"Start a majority of the voters, and check that they reach each other's controller listeners. /readyz on a node's admin listener shows what it waits for. "+
-				"If a majority has lost its disks or its addresses for good, stop all nodes and run barnabas storage recover-quorum.")
+		e.reportLostQuorum(ctx, err)
 		return
 	}
 	e.judgeQuorum(view.DescribeQuorumResponseTopicPartition)
@@ -138,29 +135,29 @@ func (e *exam) judgeQuorum(q kmsg.DescribeQuorumResponseTopicPartition) {
 			continue
 		}
 		if slices.ContainsFunc(q.Observers, func(o quorumReplica) bool { return o.ReplicaID == v.ReplicaID && lag(o) == "" }) {
-			e.add(Warning, fmt.Sprintf("Voter %d runs as an observer with another directory id, as after the loss of its disk. %s", v.ReplicaID, margin),
+			e.addAbout(e.ofNode(v.ReplicaID), Warning, fmt.Sprintf("Voter %d runs as an observer with another directory id, as after the loss of its disk. %s", v.ReplicaID, margin),
 				"If it does not replace its old entry by itself within a minute, use barnabas metadata-quorum remove-controller and add-controller; describe --replication shows both directory ids.")
 		} else if fault := e.diskFault(v.ReplicaID); fault != "" {
-			e.add(Warning, fmt.Sprintf("Voter %d %s. Its broker %s. %s", v.ReplicaID, lag(v), fault, margin),
+			e.addAbout(e.ofNode(v.ReplicaID), Warning, fmt.Sprintf("Voter %d %s. Its broker %s. %s", v.ReplicaID, lag(v), fault, margin),
 				fixKnownFaults+" Stop no other voter until it has caught up.")
 		} else {
-			e.add(Warning, fmt.Sprintf("Voter %d %s. %s", v.ReplicaID, lag(v), margin),
+			e.addAbout(e.ofNode(v.ReplicaID), Warning, fmt.Sprintf("Voter %d %s. %s", v.ReplicaID, lag(v), margin),
 				"Start it, or check its log, its metadata disk and its connection to the leader. Stop no other voter until it has caught up.")
 		}
 	}
-	var lagging, faulty []string
+	var lagging, faulty affected
 	for _, o := range q.Observers {
 		current := slices.ContainsFunc(slices.Concat(q.Observers, healthy), func(r quorumReplica) bool { return r.ReplicaID == o.ReplicaID && lag(r) == "" })
 		switch fault := e.diskFault(o.ReplicaID); {
 		case !e.state.IsLive(o.ReplicaID) || current:
 		case fault != "":
-			faulty = append(faulty, fmt.Sprintf("broker %d %s, and %s", o.ReplicaID, lag(o), fault))
+			faulty.addBroker(fmt.Sprintf("broker %d %s, and %s", o.ReplicaID, lag(o), fault), o.ReplicaID)
 		default:
-			lagging = append(lagging, fmt.Sprintf("broker %d %s", o.ReplicaID, lag(o)))
+			lagging.addBroker(fmt.Sprintf("broker %d %s", o.ReplicaID, lag(o)), o.ReplicaID)
 		}
 	}
-	e.addList(Warning, lagging, "Brokers with outdated metadata", "Check their CPU, their metadata disk and their connection to the active controller.")
-	e.addList(Warning, faulty, "Brokers with outdated metadata and a disk fault", fixKnownFaults)
+	e.addAffected(Warning, lagging, "Brokers with outdated metadata", "Check their CPU, their metadata disk and their connection to the active controller.")
+	e.addAffected(Warning, faulty, "Brokers with outdated metadata and a disk fault", fixKnownFaults)
 	if n := len(q.CurrentVoters); n%2 == 0 || (n == 1 && len(e.state.Brokers) > 1) {
 		e.add(Note, fmt.Sprintf("The quorum has %d voters and tolerates the loss of %d.", n, (n-1)/2), "Use three or five voters; barnabas metadata-quorum add-controller adds one.")
 	}

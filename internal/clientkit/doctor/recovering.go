@@ -27,7 +27,7 @@ func (e *exam) checkRecoveringLeaders(ctx context.Context) {
 			byLeader[p.Leader] = append(byLeader[p.Leader], p.TopicPartition)
 		}
 	}
-	var stuck, faulty []string
+	var stuck, faulty affected
 	e.recovering = map[client.TopicPartition]bool{}
 	for _, id := range sorting.Keys(byLeader) {
 		refused := refusedBy(ctx, e.nodes[id], byLeader[id])
@@ -38,14 +38,14 @@ func (e *exam) checkRecoveringLeaders(ctx context.Context) {
 		for _, tp := range refusedBy(ctx, e.nodes[id], refused) {
 			e.recovering[tp] = true
 			if fault := e.diskFault(id); fault != "" {
-				faulty = append(faulty, fmt.Sprintf("%s (its leader, broker %d, %s)", tp, id, fault))
+				faulty.add(fmt.Sprintf("%s (its leader, broker %d, %s)", tp, id, fault), tp.Topic, id)
 			} else {
-				stuck = append(stuck, fmt.Sprintf("%s (leader: broker %d)", tp, id))
+				stuck.add(fmt.Sprintf("%s (leader: broker %d)", tp, id), tp.Topic, id)
 			}
 		}
 	}
-	e.addList(Critical, faulty, "Partitions whose leader does not serve them, and has a disk fault", fixKnownFaults)
-	e.addList(Critical, stuck, "Partitions whose leader does not serve them, usually because it may lack records and cannot compare its log with the other replicas",
+	e.addAffected(Critical, faulty, "Partitions whose leader does not serve them, and has a disk fault", fixKnownFaults)
+	e.addAffected(Critical, stuck, "Partitions whose leader does not serve them, usually because it may lack records and cannot compare its log with the other replicas",
 		"The leader logs an ERROR that begins with \"partitions stay unavailable\" and names the cause. If it cannot reach other brokers, restore the connection. "+
 			"If the logs contradict each other, barnabas topics why TOPIC --bootstrap-server HOST:PORT names the brokers: stop the one with the wrong log, run barnabas storage set-aside for the partition, and start it again. "+
 			"As a last resort, barnabas configs --bootstrap-server HOST:PORT --alter --entity-type topics --entity-name TOPIC "+

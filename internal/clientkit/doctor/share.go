@@ -27,7 +27,7 @@ func (e *exam) checkShareStateCreation(ctx context.Context) {
 // checkShareStateWrites finds partitions of the state topic that reject writes. It needs e.topics.
 func (e *exam) checkShareStateWrites(ctx context.Context) {
 	minISR, _ := strconv.Atoi(e.topics[kafka.ShareGroupStateTopic][minISRKey].Value) // 0 if unknown
-	var blocked []string
+	var blocked affected
 	for _, p := range e.state.Partitions {
 		if p.Topic != kafka.ShareGroupStateTopic {
 			continue
@@ -35,13 +35,13 @@ func (e *exam) checkShareStateWrites(ctx context.Context) {
 		// Brokers never require more replicas than the partition has.
 		needed := min(minISR, len(p.Replicas)-len(p.Adding))
 		if p.Leader < 0 {
-			blocked = append(blocked, fmt.Sprintf("%s (no leader)", p.TopicPartition))
+			blocked.add(fmt.Sprintf("%s (no leader)", p.TopicPartition), p.Topic)
 		} else if len(p.ISR) < needed {
-			blocked = append(blocked, fmt.Sprintf("%s (%d in sync, %d needed)", p.TopicPartition, len(p.ISR), needed))
+			blocked.add(fmt.Sprintf("%s (%d in sync, %d needed)", p.TopicPartition, len(p.ISR), needed), p.Topic)
 		}
 	}
-	if len(blocked) > 0 && e.enablesShareGroups(ctx) {
-		e.addList(Critical, blocked, "Partitions of "+kafka.ShareGroupStateTopic+" that cannot be written, so share groups cannot start or store acknowledgements",
+	if len(blocked.texts) > 0 && e.enablesShareGroups(ctx) {
+		e.addAffected(Critical, blocked, "Partitions of "+kafka.ShareGroupStateTopic+" that cannot be written, so share groups cannot start or store acknowledgements",
 			"Bring their replicas back, as the other findings about these partitions describe. "+
 				"The topic's own "+minISRKey+" applies; share.coordinator.state.topic.min.isr counts only when the topic is created.")
 	}

@@ -74,7 +74,7 @@ func TestOnlyQuorumsThatLastSideBySideAreSeparate(t *testing.T) {
 	} {
 		e := &exam{report: Report{Status: OK}}
 		e.compareQuorums(t.Context(), map[string]kmsg.Requestor{"a": route(current), "b": route(c.other)}, 0)
-		if e.split != c.split || (e.report.Status == Critical) != c.split {
+		if e.split != c.split || (e.snapshot().Status == Critical) != c.split {
 			t.Errorf("%s: separate quorums: %t, want %t:\n%s", name, e.split, c.split, lines(&e.report))
 		}
 	}

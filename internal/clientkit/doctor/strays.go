@@ -58,7 +58,7 @@ func (e *exam) judgeStrays(id int32, samples map[string][]sample) {
 		found = append(found, fmt.Sprintf("%s (%s)", s.TopicPartition, s))
 	}
 	sorting.Sort(found)
-	e.addList(Warning, found, fmt.Sprintf("Node %d: Partitions with a stray directory, which is not served and can be the only copy of its records", id),
+	e.addAffected(Warning, affected{Subjects: ofBroker(id), texts: found}, fmt.Sprintf("Node %d: Partitions with a stray directory, which is not served and can be the only copy of its records", id),
 		"barnabas dump-log --files 'DIRECTORY/*.log' shows its offsets. If the partition lacks its records, produce them again with barnabas restore-records, "+
 			"or keep their offsets with barnabas storage put-back, following "+strayProcedure+". Then, or if its topic was deleted on purpose, delete the directory.")
 }

@@ -65,8 +65,8 @@ func TestPartialSyncing(t *testing.T) {
 				}
 			}
 			e.checkChecklist(t.Context())
-			if len(e.report.Findings) != min(len(c.want), 1) || e.report.Status != OK {
-				t.Fatalf("status %s:\n%s", e.report.Status, lines(&e.report))
+			if len(e.report.Findings) != min(len(c.want), 1) || e.snapshot().Status != OK {
+				t.Fatalf("status %s:\n%s", e.snapshot().Status, lines(&e.report))
 			}
 			for _, want := range c.want {
 				if got := lines(&e.report) + e.report.Findings[0].Action; !strings.Contains(got, want) {

@@ -25,19 +25,18 @@ const (
 
 // judgeTieredTopics finds the brokers that have replicas of tiered topics but no tiered storage.
 func (e *exam) judgeTieredTopics() {
-	var misplaced []string
+	var misplaced affected
 	for _, p := range e.state.Partitions {
 		if !isTrue(e.topics[p.Topic][remoteStorageKey].Value) {
 			continue
 		}
 		for _, id := range p.Replicas {
 			if e.lacksTiering(id) {
-				misplaced = append(misplaced, fmt.Sprintf("%s on broker %d", p.TopicPartition, id))
+				misplaced.add(fmt.Sprintf("%s on broker %d", p.TopicPartition, id), p.Topic, id)
 			}
 		}
 	}
-	sorting.Sort(misplaced)
-	e.addList(Critical, misplaced, "Replicas of tiered topics on brokers without tiered storage",
+	e.addAffected(Critical, misplaced.sorted(), "Replicas of tiered topics on brokers without tiered storage",
 		"Give those brokers "+tieringKey+"=true and the rsm.config keys of the other brokers, and restart them.")
 }
 
@@ -57,7 +56,7 @@ func isTrue(value string) bool { return strings.EqualFold(strings.TrimSpace(valu
 func (e *exam) judgeUploads(id int32, samples map[string][]sample) {
 	for _, s := range samples[uploadLagMetric] {
 		if lag := time.Duration(s.value) * time.Second; lag >= uploadLagWarning {
-			e.add(Warning, fmt.Sprintf("Node %d: A segment has waited %v for its upload.", id, lag),
+			e.addAbout(ofBroker(id), Warning, fmt.Sprintf("Node %d: A segment has waited %v for its upload.", id, lag),
 				"Segments stay on the disk until they are uploaded, and a restore would lack them. barnabas topics why names the cause.")
 		}
 	}

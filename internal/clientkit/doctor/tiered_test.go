@@ -70,7 +70,7 @@ barnabas_topic_remote_unuploaded_age_seconds{topic="quiet"} 432000
 	e.judgeMetrics(1, samples, time.Time{})
 	e.judgeMetrics(2, map[string][]sample{unuploadedMetric: {{value: 0}}, unuploadedAgeMetric: {{value: 0}}}, time.Time{})
 	expectFindings(t, e, "Node 1: Records of tiered topics that are not uploaded yet: 30243. The oldest is 5.0 days old.")
-	if got := e.report.Findings[0].Examples; !slices.Equal(got, []string{"quiet (5.0 days)", "busy (3s)"}) || e.report.Status != OK {
-		t.Errorf("the finding names %v, and the status is %s", got, e.report.Status)
+	if got := e.report.Findings[0].Examples; !slices.Equal(got, []string{"quiet (5.0 days)", "busy (3s)"}) || e.snapshot().Status != OK {
+		t.Errorf("the finding names %v, and the status is %s", got, e.snapshot().Status)
 	}
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
-	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/balance"
 )
 
@@ -62,24 +61,22 @@ func (e *exam) checkTransactions(ctx context.Context) {
 	if failure != nil {
 		e.skipped("hanging transactions", failure)
 	}
-	var hanging, recent []string
+	var hanging, recent affected
 	for t, age := range open {
 		options := fmt.Sprintf("--topic %s --partition %d --start-offset %d (producer %d)", t.Topic, t.Partition, age.start, t.producer)
 		if age.overdue {
-			hanging = append(hanging, options)
+			hanging.add(options, t.Topic)
 		} else {
-			recent = append(recent, options)
+			recent.add(options, t.Topic)
 		}
 	}
-	sorting.Sort(hanging)
-	sorting.Sort(recent)
 	const (
 		confirm = "Confirm with barnabas transactions --bootstrap-server HOST:PORT find-hanging --topic TOPIC"
 		abort   = "Then end each with barnabas transactions --bootstrap-server HOST:PORT abort and these options."
 	)
-	e.addList(Critical, hanging, "Hanging transactions, which block read_committed consumers and compaction", confirm+". "+abort)
-	if len(recent) > 0 && e.mayDescribeAnyTransaction(ctx) {
-		e.addList(Warning, recent, "Recent transactions that no coordinator knows, which block read_committed consumers",
+	e.addAffected(Critical, hanging.sorted(), "Hanging transactions, which block read_committed consumers and compaction", confirm+". "+abort)
+	if len(recent.texts) > 0 && e.mayDescribeAnyTransaction(ctx) {
+		e.addAffected(Warning, recent.sorted(), "Recent transactions that no coordinator knows, which block read_committed consumers",
 			confirm+" --max-transaction-timeout 0, as a principal with Describe on all transactional ids. "+abort)
 	}
 }
@@ -102,7 +99,7 @@ func (e *exam) mayDescribeAnyTransaction(ctx context.Context) bool {
 		}
 		break
 	}
-	e.add(Note, "Not checked, for lack of a permission: recent transactions.", "Use a principal with Describe on all transactional ids.")
+	e.addUnchecked(Note, "Not checked, for lack of a permission: recent transactions.", "Use a principal with Describe on all transactional ids.")
 	return false
 }
 

@@ -34,8 +34,8 @@ var backupReportFaults = []fault{
 	{
 		name:    "backup_of_another_cluster_is_healthy",
 		file:    "internal/clientkit/doctor/backup.go",
-		is:      "!= e.state.ClusterID:",
-		becomes: "!= e.state.ClusterID && !PLANTED:",
+		is:      "!= clusterID:",
+		becomes: "!= clusterID && !PLANTED:",
 		test:    "TestABackupThatIsBehindOrDownIsCritical",
 	},
 }

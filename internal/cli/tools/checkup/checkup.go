@@ -144,11 +144,14 @@ func printReport(o tool.IO, r *doctor.Report) {
 		}
 		o.Printf("  What to do: %s\n\n", tool.Printable(f.Action))
 	}
-	if r.Status == doctor.OK && len(r.Findings) > 0 {
+	switch {
+	case r.Verdict == doctor.PartlyChecked:
+		o.Printf("No problems found, but not everything was checked. Notes: %d.\n", len(r.Findings))
+	case r.Status == doctor.OK && len(r.Findings) > 0:
 		o.Printf("No problems found. Notes: %d.\n", len(r.Findings))
-	} else if r.Status == doctor.OK {
+	case r.Status == doctor.OK:
 		o.Printf("No problems found.\n")
-	} else {
+	default:
 		o.Printf("Critical problems: %d. Warnings: %d.\n", counts[doctor.Critical], counts[doctor.Warning])
 	}
 }
