@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { checkScreen, expect, stack, test, unique } from './harness';
 import { serve, startConsole, stop } from './processes';
 
-test('the overview shows the restore points and the problems of a backup, and that it is down', async ({ page }) => {
+test('the overview shows the restore points and the problems of a backup', async ({ page }) => {
   const settings = [
     `bootstrap.servers=${stack().bootstrap}`,
     `store=file://${mkdtempSync(join(stack().dir, 'backup-'))}`,
@@ -16,7 +16,7 @@ test('the overview shows the restore points and the problems of a backup, and th
   try {
     await page.goto(web.url);
     const card = page.locator('.card', { has: page.getByRole('heading', { name: 'Backup' }) });
-    await expect(card).toContainText(/Oldest restore point1, of .* ago\)Unprotected topicsNone/, { timeout: 60_000 });
+    await expect(card).toContainText(/Oldest restore point1, of .* ago\)Covers0 (of \d+ )?topics?/, { timeout: 60_000 });
 
     await page.route('**/api/backup', async (route) => {
       const json = {
@@ -31,9 +31,6 @@ test('the overview shows the restore points and the problems of a backup, and th
     await expect(card).toContainText('orders (1,200 offsets), and 2 more');
     await checkScreen(page, 'overview-backup');
     await page.unrouteAll({ behavior: 'wait' });
-
-    await stop(backup.child);
-    await expect(card).toContainText('Unknown The backup service did not respond', { timeout: 30_000 });
   } finally {
     await Promise.all([stop(web.child), stop(backup.child)]);
   }

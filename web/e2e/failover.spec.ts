@@ -21,7 +21,7 @@ test('the map shows a failover and the recovery as they happen', async ({ page }
     await expect(replica(3, `${topic}-0`)).toHaveClass(/behind/);
     await expect(replica(3, `${topic}-single-0`)).toHaveClass(/offline/);
     await expect(page.getByRole('heading', { name: 'rack-3' })).toBeVisible();
-    await expect(page.getByRole('group', { name: 'Health' })).toContainText('Unavailable');
+    await expect(page.getByRole('group', { name: 'Health' })).toContainText('Critical');
     await expect(page.getByRole('log')).toContainText(`Leadership moved from broker 3 to 1: ${topic}-0`);
     await checkScreen(page, 'failover');
   } finally {

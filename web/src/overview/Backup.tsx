@@ -1,4 +1,4 @@
-import { Facts, plural, UNKNOWN, useSession } from '../ui';
+import { Facts, formatCount, plural, UNKNOWN, useSession } from '../ui';
 import { age, describePoint, type Point, ServiceCard, type ServiceStatus } from './ServiceCard';
 
 interface Status extends ServiceStatus {
@@ -6,6 +6,9 @@ interface Status extends ServiceStatus {
   protectedUntil?: string;
   newestPoint?: Point;
   oldestPoint?: Point;
+  topics: number;
+  /** 0 or missing if the service has not counted them. */
+  clusterTopics?: number;
   unprotectedTopics: number;
   unprotected: { name: string; offsets: number }[];
 }
@@ -14,6 +17,11 @@ interface Status extends ServiceStatus {
 export function BackupCard() {
   const { backup } = useSession();
   return backup ? <ServiceCard title="Backup" path="/api/backup" facts={facts} /> : null;
+}
+
+function describeCoverage({ topics, clusterTopics, newestPoint }: Status) {
+  if (clusterTopics) return `${formatCount(topics)} of ${plural(clusterTopics, 'topic')}`;
+  return newestPoint ? plural(topics, 'topic') : UNKNOWN;
 }
 
 function facts(status: Status) {
@@ -25,7 +33,8 @@ function facts(status: Status) {
         ['Last complete round', status.protectedUntil ? `${age(status, status.protectedUntil)} ago` : UNKNOWN],
         ['Newest restore point', describePoint(status, status.newestPoint)],
         ['Oldest restore point', describePoint(status, status.oldestPoint)],
-        ['Unprotected topics', topics.join(', ') || (status.protectedUntil ? 'None' : UNKNOWN)],
+        ['Covers', describeCoverage(status)],
+        ['Waiting to be copied', topics.join(', ') || (status.protectedUntil ? 'Nothing of the covered topics' : UNKNOWN)],
         ['Store', status.store],
       ]}
     />

@@ -1,9 +1,11 @@
 import {
   Badge,
   Card,
+  ErrorNotice,
   formatBytes,
   formatCount,
   href,
+  known,
   Link,
   Loaded,
   Page,
@@ -16,6 +18,7 @@ import {
   useGet,
   useParams,
 } from '../ui';
+import { Presence, presenceOf, useHealth } from './Health';
 import type { Cluster } from './types';
 
 interface LogDir {
@@ -30,6 +33,7 @@ interface LogDir {
 const useCluster = () => useGet<Cluster>('/api/overview', { q: '' }, { every: 2000 });
 
 export function BrokersPage() {
+  const health = useHealth();
   return (
     <Page title="Brokers" subtitle="A broker that is down is listed while it has replicas.">
       <Loaded query={useCluster()}>
@@ -43,8 +47,8 @@ export function BrokersPage() {
                 { header: 'Broker', cell: (b) => <Link to={href('brokers', b.id)}>Broker {b.id}</Link>, sort: (b) => b.id },
                 {
                   header: 'State',
-                  cell: (b) => (b.online ? <Badge tone="ok">Online</Badge> : <Badge tone="bad">Down</Badge>),
-                  sort: (b) => Number(b.online),
+                  cell: (b) => <Presence broker={b} health={health} />,
+                  sort: (b) => presenceOf(b, health)[0],
                 },
                 { header: 'Address', cell: (b) => <code>{b.address || UNKNOWN}</code> },
                 { header: 'Rack', cell: (b) => b.rack || UNKNOWN, sort: (b) => b.rack },
@@ -63,17 +67,21 @@ export function BrokersPage() {
 export function BrokerPage() {
   const { id = '' } = useParams();
   const base = `/api/brokers/${encodeURIComponent(id)}`;
-  const broker = useCluster().data?.brokers.find((b) => String(b.id) === id);
+  const cluster = useCluster();
+  const health = useHealth();
+  const broker = known(cluster)?.brokers.find((b) => String(b.id) === id);
+  const presence = broker && presenceOf(broker, health);
   const dirs = useGet<LogDir[]>(`${base}/log-dirs`, undefined, { every: 10_000 });
   return (
     <Page title={`Broker ${id}`} crumbs={[{ label: 'Brokers', to: '/brokers' }]} subtitle={<code>{broker?.address}</code>}>
-      {broker && (
+      <ErrorNotice error={cluster.error} />
+      {presence && (
         <Stats>
-          <Stat label="State" value={broker.online ? 'Online' : 'Down'} tone={broker.online ? 'ok' : 'bad'} />
+          <Stat label="State" value={presence[0]} tone={presence[1]} />
           <Stat label="Rack" value={broker.rack || UNKNOWN} />
           <Stat label="Leaders" value={formatCount(broker.leaders)} />
           <Stat label="Replicas" value={formatCount(broker.replicas)} />
-          <Stat label="Out of sync" value={formatCount(broker.outOfSync)} tone={broker.outOfSync > 0 ? 'warn' : undefined} />
+          <Stat label="Out of sync" value={formatCount(broker.outOfSync)} />
         </Stats>
       )}
       <Loaded query={dirs}>

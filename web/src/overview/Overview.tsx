@@ -1,7 +1,7 @@
 import type { UseQueryResult } from '@tanstack/react-query';
 import {
+  AtLeast,
   Badge,
-  Card,
   Chart,
   Columns,
   Empty,
@@ -9,31 +9,27 @@ import {
   formatCount,
   formatDuration,
   href,
+  known,
   Link,
-  Loaded,
-  Notice,
   Page,
-  plural,
-  Stat,
-  Stats,
   Table,
-  UNKNOWN,
   useGet,
   useSearch,
 } from '../ui';
-import { Attention } from './Attention';
 import { BackupCard } from './Backup';
+import { Clients } from './Clients';
+import { FindingsCard, Summary, useHealth } from './Health';
+import { ReadingCard } from './Reading';
 import { ReplicaMap } from './ReplicaMap';
 import { StandbyCard } from './Standby';
 import type { Cluster, Quorum, Rates, Throughput } from './types';
 
-/** A member of the quorum fetches twice a second. */
-const SILENT_MS = 5000;
 /** With more brokers, a chart shows their sum. */
 const MAX_SERIES = 8;
 
 export function OverviewPage() {
   const [filter, setFilter] = useSearch('q');
+  const health = useHealth();
   const cluster = useGet<Cluster>('/api/overview', { q: filter }, { every: 1000, keep: true });
   const quorum = useGet<Quorum>('/api/quorum', undefined, { every: 2000 });
   const throughput = useGet<Throughput>('/api/throughput', undefined, { every: 2000 });
@@ -48,70 +44,21 @@ export function OverviewPage() {
         )
       }
     >
-      <Loaded query={cluster}>
-        {(c) => (
-          <>
-            <Health cluster={c} quorum={quorum.error ? undefined : quorum.data} stale={cluster.isError} />
-            <Attention />
-            <BackupCard />
-            <StandbyCard />
-            <Columns>
-              <RateChart title="Records written" query={throughput} field="records" format={(n) => `${formatCount(n)}/s`} />
-              <RateChart title="Bytes written" query={throughput} field="bytes" format={(n) => `${formatBytes(n)}/s`} />
-            </Columns>
-            <ReplicaMap cluster={c} time={cluster.dataUpdatedAt} controller={quorum.data?.leader} filter={filter} onFilter={setFilter} />
-            <Columns>
-              <QuorumCard query={quorum} />
-              <Busiest query={throughput} />
-            </Columns>
-          </>
-        )}
-      </Loaded>
+      <Summary health={health} cluster={known(cluster)} quorum={known(quorum)} />
+      <FindingsCard query={health} />
+      <BackupCard />
+      <StandbyCard />
+      <Clients />
+      <Columns>
+        <RateChart title="Records written" query={throughput} field="records" format={(n) => `${formatCount(n)}/s`} />
+        <RateChart title="Bytes written" query={throughput} field="bytes" format={(n) => `${formatBytes(n)}/s`} />
+      </Columns>
+      <ReplicaMap query={cluster} health={health} controller={known(quorum)?.leader} filter={filter} onFilter={setFilter} />
+      <Columns>
+        <QuorumCard query={quorum} />
+        <Busiest query={throughput} />
+      </Columns>
     </Page>
-  );
-}
-
-const isSilent = (member: Quorum['members'][number]) => member.lag === null || (member.silentMs ?? 0) > SILENT_MS;
-
-function Health({ cluster, quorum, stale }: { cluster: Cluster; quorum?: Quorum; stale: boolean }) {
-  const down = cluster.brokers.filter((b) => !b.online).map((b) => b.id);
-  const silent = quorum?.members.filter((m) => m.voter && isSilent(m)).map((m) => m.id) ?? [];
-  const degraded = down.length + silent.length + cluster.underReplicated > 0;
-  const [health, tone] = stale
-    ? (['Unknown', 'warn'] as const)
-    : cluster.offline > 0
-      ? (['Unavailable', 'bad'] as const)
-      : degraded
-        ? (['Degraded', 'warn'] as const)
-        : (['Healthy', 'ok'] as const);
-  return (
-    <>
-      <Stats>
-        <Stat label="Health" value={health} tone={tone} />
-        <Stat
-          label="Brokers online"
-          value={`${cluster.brokers.length - down.length} of ${cluster.brokers.length}`}
-          tone={down.length > 0 ? 'warn' : undefined}
-        />
-        <Stat label="Active controller" value={quorum && quorum.leader >= 0 ? `Node ${quorum.leader}` : UNKNOWN} />
-        <Stat label="Topics" value={formatCount(cluster.topics)} />
-        <Stat label="Partitions" value={formatCount(cluster.partitions)} />
-        <Stat
-          label="Under-replicated"
-          value={formatCount(cluster.underReplicated)}
-          tone={cluster.underReplicated > 0 ? 'warn' : undefined}
-        />
-        <Stat label="Offline" value={formatCount(cluster.offline)} tone={cluster.offline > 0 ? 'bad' : undefined} />
-      </Stats>
-      {tone !== 'ok' && !stale && (
-        <Notice tone={tone}>
-          {down.length > 0 && <>Down: broker {down.join(', ')}. Check the process and its log, and start it again. </>}
-          {silent.length > 0 && <>Not fetching from the quorum’s leader: controller {silent.join(', ')}. </>}
-          {cluster.offline > 0 && <>Without a leader, {plural(cluster.offline, 'partition')} cannot be read or written. </>}
-          {cluster.offline + cluster.underReplicated > 0 && <Link to="/topics?unhealthy=true&internal=true">Show the affected topics</Link>}
-        </Notice>
-      )}
-    </>
   );
 }
 
@@ -137,90 +84,93 @@ function RateChart({
       : brokers.map((id) => ({ label: `Broker ${id}`, values: rates.map((r) => r[id] ?? null) }));
   const unreported = brokers.length === 0 && samples.filter((sample) => Object.keys(sample.records).length > 0).length > 1;
   return (
-    <Card title={title} actions={brokers.length > 0 && <b>{format(sum(rates.at(-1) ?? {}))}</b>}>
-      <Loaded query={query}>
-        {() =>
-          unreported ? (
-            <Empty title="The brokers report no sizes">This needs the permission to describe the cluster.</Empty>
-          ) : (
-            <Chart
-              label={`${title} per second`}
-              times={samples.map((s) => s.timeMs / 1000)}
-              series={series}
-              format={format}
-              height={140}
-              binary={field === 'bytes'}
-            />
-          )
-        }
-      </Loaded>
-    </Card>
+    <ReadingCard
+      title={title}
+      query={query}
+      actions={({ unknown }) =>
+        brokers.length > 0 && (
+          <b>
+            <AtLeast incomplete={!!unknown}>{format(sum(rates.at(-1)!))}</AtLeast>
+          </b>
+        )
+      }
+    >
+      {() =>
+        unreported ? (
+          <Empty title="The brokers report no sizes">This needs the permission to describe the cluster.</Empty>
+        ) : (
+          <Chart
+            label={`${title} per second`}
+            times={samples.map((s) => s.timeMs / 1000)}
+            series={series}
+            format={format}
+            height={140}
+            binary={field === 'bytes'}
+          />
+        )
+      }
+    </ReadingCard>
   );
 }
 
 function QuorumCard({ query }: { query: UseQueryResult<Quorum> }) {
   return (
-    <Card
+    <ReadingCard
       title="Controller quorum"
+      query={query}
       flush
-      actions={
-        query.data && (
-          <span className="muted">
-            Epoch {query.data.epoch} · offset {formatCount(query.data.highWatermark)}
-          </span>
-        )
-      }
+      actions={({ epoch, highWatermark }) => (
+        <span className="muted">
+          Epoch {epoch} · offset {formatCount(highWatermark)} ·
+        </span>
+      )}
     >
-      <Loaded query={query}>
-        {({ leader, members }) => (
-          <Table
-            label="Controller quorum"
-            rows={members}
-            rowKey={(m) => `${m.id} ${m.voter}`}
-            columns={[
-              { header: 'Node', cell: (m) => m.id },
-              {
-                header: 'Role',
-                cell: (m) => (
-                  <>
-                    {m.id === leader && m.voter ? <Badge tone="info">Leader</Badge> : <Badge>{m.voter ? 'Follower' : 'Observer'}</Badge>}
-                    {isSilent(m) && <Badge tone="bad">Not fetching</Badge>}
-                  </>
-                ),
-              },
-              { header: 'Lag', cell: (m) => formatCount(m.lag), right: true },
-              { header: 'Since last fetch', cell: (m) => formatDuration(m.id === leader ? null : m.silentMs), right: true },
-            ]}
-          />
-        )}
-      </Loaded>
-    </Card>
+      {({ leader, members }) => (
+        <Table
+          label="Controller quorum"
+          rows={members}
+          rowKey={(m) => `${m.id} ${m.voter}`}
+          columns={[
+            { header: 'Node', cell: (m) => m.id },
+            {
+              header: 'Role',
+              cell: (m) =>
+                m.id === leader && m.voter ? <Badge tone="info">Leader</Badge> : <Badge>{m.voter ? 'Follower' : 'Observer'}</Badge>,
+            },
+            { header: 'Lag', cell: (m) => formatCount(m.lag), right: true },
+            { header: 'Since last fetch', cell: (m) => formatDuration(m.id === leader ? null : m.silentMs), right: true },
+          ]}
+        />
+      )}
+    </ReadingCard>
   );
 }
 
 function Busiest({ query }: { query: UseQueryResult<Throughput> }) {
   return (
-    <Card title="Busiest topics" flush>
-      <Table
-        label="Busiest topics"
-        rows={query.data?.busiest ?? []}
-        rowKey={(t) => t.topic}
-        columns={[
-          { header: 'Topic', cell: (t) => <Link to={href('topics', t.topic)}>{t.topic}</Link> },
-          { header: 'Records per second', cell: (t) => formatCount(t.records), right: true },
-        ]}
-        empty={
-          query.data?.samples.length ? (
-            <Empty title="Nothing is being written">
-              Open a <Link to="/topics">topic</Link> to produce a record.
-            </Empty>
-          ) : query.error ? (
-            <Empty title="The rates could not be read" />
-          ) : (
-            <Empty title="Sampling">The rates appear in a few seconds.</Empty>
-          )
-        }
-      />
-    </Card>
+    <ReadingCard title="Busiest topics" query={query} flush>
+      {({ busiest, samples, unknown }) => (
+        <Table
+          label="Busiest topics"
+          rows={busiest}
+          rowKey={(t) => t.topic}
+          columns={[
+            { header: 'Topic', cell: (t) => <Link to={href('topics', t.topic)}>{t.topic}</Link> },
+            { header: 'Records per second', cell: (t) => formatCount(t.records), right: true },
+          ]}
+          empty={
+            unknown || query.error ? (
+              <></>
+            ) : samples.length > 0 ? (
+              <Empty title="Nothing is being written">
+                Open a <Link to="/topics">topic</Link> to produce a record.
+              </Empty>
+            ) : (
+              <Empty title="Sampling">The rates appear in a few seconds.</Empty>
+            )
+          }
+        />
+      )}
+    </ReadingCard>
   );
 }

@@ -1,7 +1,9 @@
+import type { UseQueryResult } from '@tanstack/react-query';
 import { Server } from 'lucide-react';
 import { useState } from 'react';
-import { Badge, Card, formatCount, formatTime, href, Link, navigate, plural, SearchBox } from '../ui';
-import type { Broker, Cluster, Placement } from './types';
+import { Age, Badge, Card, formatCount, formatTime, href, Link, Loaded, navigate, plural, SearchBox } from '../ui';
+import { presenceOf } from './Health';
+import type { Broker, Cluster, Health, Placement } from './types';
 
 const MAX_EVENTS = 12;
 const STATES = { leader: 'Leader', follower: 'In sync', behind: 'Out of sync', offline: 'No leader' };
@@ -17,7 +19,7 @@ function compare(before: Cluster, after: Cluster) {
   const events: string[] = [];
   for (const b of after.brokers) {
     const was = before.brokers.find(({ id }) => id === b.id)?.online ?? false;
-    if (was !== b.online) events.push(`Broker ${b.id} ${b.online ? 'is online' : 'is down'}`);
+    if (was !== b.online) events.push(`Broker ${b.id} ${b.online ? 'has joined' : 'is down'}`);
   }
   const leaders = new Map(before.map.map((p) => [nameOf(p), p.leader]));
   const moves = new Map<string, string[]>();
@@ -46,21 +48,33 @@ function useChanges(cluster: Cluster, time: number) {
 }
 
 interface MapProps {
-  cluster: Cluster;
-  /** When the cluster was read. */
-  time: number;
+  query: UseQueryResult<Cluster>;
+  health: UseQueryResult<Health>;
   controller?: number;
-  filter: string;
-  onFilter: (filter: string) => void;
 }
 
-export function ReplicaMap({ cluster, time, controller, filter, onFilter }: MapProps) {
-  const { events, moved } = useChanges(cluster, time);
+export function ReplicaMap({ filter, onFilter, ...props }: MapProps & { filter: string; onFilter: (filter: string) => void }) {
+  const { query } = props;
+  const actions = (
+    <>
+      {query.dataUpdatedAt > 0 && <Age since={query.dataUpdatedAt} />}
+      <SearchBox label="Filter the map by topic" value={filter} onChange={onFilter} />
+    </>
+  );
+  return (
+    <Card title="Leaders and replicas" actions={actions}>
+      <Loaded query={query}>{(cluster) => <Racks {...props} cluster={cluster} />}</Loaded>
+    </Card>
+  );
+}
+
+function Racks({ cluster, query, health, controller }: MapProps & { cluster: Cluster }) {
+  const { events, moved } = useChanges(cluster, query.dataUpdatedAt);
   const [pointed, setPointed] = useState<string>();
   const racks = [...new Set(cluster.brokers.map((b) => b.rack))].sort();
   const detail = cluster.map.find((p) => nameOf(p) === pointed);
   return (
-    <Card title="Leaders and replicas" actions={<SearchBox label="Filter the map by topic" value={filter} onChange={onFilter} />}>
+    <>
       <div className="racks">
         {racks.map((rack) => {
           const brokers = cluster.brokers.filter((b) => b.rack === rack);
@@ -73,6 +87,7 @@ export function ReplicaMap({ cluster, time, controller, filter, onFilter }: MapP
                   <BrokerBox
                     key={b.id}
                     broker={b}
+                    health={health}
                     isController={b.id === controller}
                     map={cluster.map}
                     moved={moved}
@@ -96,7 +111,7 @@ export function ReplicaMap({ cluster, time, controller, filter, onFilter }: MapP
           {detail
             ? `${nameOf(detail)}: leader ${detail.leader < 0 ? 'none' : detail.leader}, replicas ${detail.replicas.join(', ')}, in sync ${detail.inSync.join(', ')}`
             : cluster.matching > cluster.map.length
-              ? `${cluster.map.length} of ${plural(cluster.matching, 'partition')}, unhealthy ones first`
+              ? `${cluster.map.length} of ${plural(cluster.matching, 'partition')}, those out of sync first`
               : cluster.matching === 0
                 ? 'No partition to show. Create a topic, or change the filter.'
                 : 'One square for each replica'}
@@ -109,12 +124,13 @@ export function ReplicaMap({ cluster, time, controller, filter, onFilter }: MapP
           </div>
         ))}
       </div>
-    </Card>
+    </>
   );
 }
 
 interface BoxProps {
   broker: Broker;
+  health: UseQueryResult<Health>;
   isController: boolean;
   map: Placement[];
   moved: Set<string>;
@@ -123,13 +139,14 @@ interface BoxProps {
 }
 
 /** The squares are a picture. The counts above them, and each topic's partitions, have the same facts as text. */
-function BrokerBox({ broker, isController, map, moved, pointed, onPoint }: BoxProps) {
+function BrokerBox({ broker, health, isController, map, moved, pointed, onPoint }: BoxProps) {
+  const [presence, tone] = presenceOf(broker, health);
   return (
-    <div className={broker.online ? 'broker' : 'broker down'} role="group" aria-label={`Broker ${broker.id}`}>
+    <div className={tone === 'bad' ? 'broker down' : 'broker'} role="group" aria-label={`Broker ${broker.id}`}>
       <div className="broker-title">
         <Server size={15} aria-hidden />
         <Link to={href('brokers', broker.id)}>Broker {broker.id}</Link>
-        {!broker.online ? <Badge tone="bad">Down</Badge> : isController && <Badge tone="info">Controller</Badge>}
+        {tone !== 'ok' ? <Badge tone={tone}>{presence}</Badge> : isController && <Badge tone="info">Controller</Badge>}
         <code className="muted">{broker.address}</code>
       </div>
       <div className="broker-counts">

@@ -1,8 +1,8 @@
 import type { ReactNode } from 'react';
-import { Badge, Card, formatDuration, formatTime, Notice, UNKNOWN, useGet } from '../ui';
+import { Age, Card, formatDuration, formatTime, known, Missing, Notice, Spinner, UNKNOWN, useGet } from '../ui';
+import { TONES } from './Health';
 
 const REFRESH_MS = 5000;
-const TONES = { critical: 'bad', warning: 'warn', note: 'info' } as const;
 
 export interface Point {
   number: number;
@@ -32,15 +32,17 @@ export function ServiceCard<T extends ServiceStatus>({
   facts: (status: T) => ReactNode;
 }) {
   const query = useGet<T>(path, undefined, { every: REFRESH_MS });
+  const status = known(query);
   return (
-    <Card title={title}>
+    <Card title={title} actions={status && <Age since={query.dataUpdatedAt} />}>
       {query.error ? (
-        <p>
-          <Badge tone="warn">Unknown</Badge> {query.error.message}
-        </p>
-      ) : query.data ? (
+        <Notice tone="bad" title={`The state of the ${title.toLowerCase()} is unknown.`}>
+          {query.error.message}
+        </Notice>
+      ) : status ? (
         <>
-          {query.data.problems.map((p) => (
+          <Missing from={status} />
+          {status.problems.map((p) => (
             <Notice key={p.text} tone={TONES[p.severity]} title={p.text}>
               {p.details?.map((detail) => (
                 <div key={detail}>{detail}</div>
@@ -48,10 +50,10 @@ export function ServiceCard<T extends ServiceStatus>({
               {p.action}
             </Notice>
           ))}
-          {facts(query.data)}
+          {facts(status)}
         </>
       ) : (
-        <p className="muted">Checking…</p>
+        <Spinner />
       )}
     </Card>
   );

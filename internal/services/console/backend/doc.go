@@ -13,6 +13,7 @@
 //	basis.go     the state that a change was based on
 //	session.go   the clients of one user
 //	cache.go     Cached and State
+//	background.go work that outlasts a request, and what it needs of a session
 //	metadata.go  brokers and topics, from a broker that responds
 //	cluster.go   offsets and sizes that do not wait for a broker that is down
 //	records.go   the whole records at selected offsets

@@ -1,5 +1,6 @@
 // Package overview serves the state of a cluster: brokers, replicas, the quorum and throughput, for
-// which it uses only the Kafka protocol, and the status of the backup and standby services.
+// which it uses only the Kafka protocol, and the status of the backup and standby services. It judges
+// nothing: the health of the cluster is what package doctor reports.
 package overview
 
 import (
@@ -29,11 +30,12 @@ const maxMapped = 240
 // Routes returns the area's routes.
 func Routes() []backend.Route {
 	return []backend.Route{
-		{Method: "GET", Path: "/api/overview", Summary: "Brokers, health and the replica map", Response: cluster{}, Handle: describeCluster,
+		{Method: "GET", Path: "/api/overview", Summary: "Brokers and the replica map", Response: cluster{}, Handle: describeCluster,
 			Params: []httpd.Param{{Name: "q", Type: "string", Description: "Maps only the topics whose name contains this."}}},
+		{Method: "GET", Path: "/api/health", Summary: "The findings of doctor", Response: health{}, Handle: describeHealth},
 		{Method: "GET", Path: "/api/quorum", Summary: "The controller quorum", Response: quorum{}, Handle: describeQuorum},
 		{Method: "GET", Path: "/api/throughput", Summary: "Recent write rates", Response: throughput{}, Handle: describeThroughput},
-		{Method: "GET", Path: "/api/backup", Summary: "The status of the backup service", Response: status.Report{}, Handle: describeBackup},
+		{Method: "GET", Path: "/api/backup", Summary: "The status of the backup service", Response: backupStatus{}, Handle: describeBackup},
 		{Method: "GET", Path: "/api/standby", Summary: "The status of the standby service", Response: status.StandbyReport{}, Handle: describeStandby},
 		{Method: "GET", Path: "/api/brokers/{id}/configs", Summary: "A broker's configuration", Response: []backend.Setting{}, Handle: brokerConfigs},
 		{Method: "GET", Path: "/api/brokers/{id}/log-dirs", Summary: "A broker's log directories", Response: []logDir{}, Handle: brokerLogDirs},

@@ -3,6 +3,8 @@ package overview
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -25,6 +27,7 @@ const (
 // throughput is derived from the growth of end offsets and log sizes, because the Kafka protocol
 // reports no rates.
 type throughput struct {
+	backend.Partial
 	Samples []sample    `json:"samples"`
 	Busiest []topicRate `json:"busiest"`
 }
@@ -70,7 +73,11 @@ func describeThroughput(r *backend.Request) (any, error) {
 		sizes.Go(func() { now.sizes = r.LeaderSizes(ctx, metadata.Topics) })
 		now.ends = r.LeaderOffsets(ctx, metadata.Topics, kafka.TimestampLatest)
 		sizes.Wait()
-		return backend.State[history](r.Session).add(now, metadata.Topics), nil
+		rates := backend.State[history](r.Session).add(now, metadata.Topics)
+		if unread := partitions - len(now.ends); unread > 0 {
+			rates.Lacks(fmt.Sprintf("the writes to %d of %d partitions", unread, partitions), errors.New("no leader has reported their end"))
+		}
+		return rates, nil
 	})
 }
 
