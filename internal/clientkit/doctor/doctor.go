@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -265,6 +266,7 @@ func (e *exam) connect(address string, anonymous bool) kmsg.Requestor {
 		defer e.mu.Unlock()
 		e.clients = append(e.clients, client)
 	}
+	var timedOut atomic.Bool
 	return adminconn.Route(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 		if err != nil {
 			return nil, err
@@ -272,6 +274,10 @@ func (e *exam) connect(address string, anonymous bool) kmsg.Requestor {
 		ctx, cancel := context.WithTimeout(ctx, e.Timeout)
 		defer cancel()
 		resp, err := client.SeedBrokers()[0].Request(ctx, req)
+		if timedOut.Swap(ctx.Err() != nil) && err != nil && ctx.Err() == nil {
+			// A timeout closes the connection, and the next request can still have been given to it.
+			resp, err = client.SeedBrokers()[0].Request(ctx, req)
+		}
 		return resp, adminconn.Unsupported(req, err)
 	})
 }
