@@ -34,7 +34,7 @@ function facts(status: Status) {
         ['Newest restore point', describePoint(status, status.newestPoint)],
         ['Oldest restore point', describePoint(status, status.oldestPoint)],
         ['Covers', describeCoverage(status)],
-        ['Waiting to be copied', topics.join(', ') || (status.protectedUntil ? 'Nothing of the covered topics' : UNKNOWN)],
+        ['Left by the last round', topics.join(', ') || (status.protectedUntil ? 'Nothing of the covered topics' : UNKNOWN)],
         ['Store', status.store],
       ]}
     />
