@@ -11,6 +11,7 @@
 //	route.go     Route, Request and paging
 //	partial.go   what a response could not read
 //	basis.go     the state that a change was based on
+//	coordinators.go what no broker lists while a coordinator is down
 //	session.go   the clients of one user
 //	cache.go     Cached and State
 //	background.go work that outlasts a request, and what it needs of a session
