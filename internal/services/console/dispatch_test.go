@@ -51,7 +51,8 @@ func TestOnlyAChangeWithAKeyOutlivesItsConnection(t *testing.T) {
 func TestTwoChangesCannotPassTheCheckOfOneBasis(t *testing.T) {
 	session := idleSession(t)
 	state := backend.Basis("old")
-	checked, proceed := make(chan struct{}, 2), make(chan struct{})
+	checked := make(chan struct{}, 2)
+	proceed := make(chan struct{})
 	route := backend.Route{Method: "PUT", Path: "/api/things", Handle: func(r *backend.Request) (any, error) {
 		if err := r.Require(state, "It"); err != nil {
 			return nil, err
@@ -76,7 +77,9 @@ func TestTwoChangesCannotPassTheCheckOfOneBasis(t *testing.T) {
 	case <-time.After(50 * time.Millisecond):
 	}
 	close(proceed)
-	if a, b := <-results, <-results; !httpd.HasStatus(errors.Join(a, b), 412) || (a != nil && b != nil) {
+	a := <-results
+	b := <-results
+	if !httpd.HasStatus(errors.Join(a, b), 412) || (a != nil && b != nil) {
 		t.Errorf("got %v and %v", a, b)
 	}
 }

@@ -104,13 +104,15 @@ func (o *outcomes) begin(key, request string) (e *outcomeEntry, repeated bool, e
 }
 
 func (o *outcomes) finish(e *outcomeEntry, result any, err error) {
-	status, body := http.StatusOK, result
+	status := http.StatusOK
+	body := result
 	if err != nil {
 		failure, ok := errors.AsType[*httpd.Error](err)
 		if !ok {
 			failure = httpd.Errorf(500, "Internal error: %v", err)
 		}
-		status, body = failure.Status(), failure
+		status = failure.Status()
+		body = failure
 	}
 	outcome := changeOutcome{State: stateUnknown}
 	if encoded, err := httpd.EncodeJSON(body); err == nil {
