@@ -1,6 +1,8 @@
 // What must fit into a narrow and a wide window. The checks compare boxes, so they hold for any installed font.
+import { join } from 'node:path';
 import type { Locator, Page } from '@playwright/test';
 import { checkScreen, cli, createTopic, expect, produce, test, unique } from './harness';
+import { openScreen, SCREENS, useWorld } from './screens';
 
 const WIDTHS = [960, 1440];
 
@@ -83,4 +85,78 @@ test('the lag of a group is drawn across the time in which it was not sampled', 
       .data.filter((alpha, i) => i % 4 === 3 && alpha > 0).length;
   await expect.poll(() => chart.locator('canvas').evaluate(filledRows)).toBeGreaterThan(40);
   await checkScreen(page, 'group-gap');
+});
+
+/** Returns the words of labels that are drawn on more than one line. A word has only letters, so a long name may break. */
+const brokenWords = (page: Page) =>
+  page.locator('.badge, .stat, .button, .tabs, th, dt, label').evaluateAll((labels) => {
+    const found: string[] = [];
+    for (const label of labels) {
+      for (const texts = document.createTreeWalker(label, NodeFilter.SHOW_TEXT); texts.nextNode();) {
+        for (const { 0: word, index } of texts.currentNode.textContent!.matchAll(/(?<!\S)\p{L}+(?!\S)/gu)) {
+          const range = new Range();
+          range.setStart(texts.currentNode, index);
+          range.setEnd(texts.currentNode, index + word.length);
+          if (new Set([...range.getClientRects()].map((box) => box.top)).size > 1) found.push(word);
+        }
+      }
+    }
+    return found;
+  });
+
+const overflows = (page: Page) =>
+  page.locator('html, dialog, .dialog-body').evaluateAll((all) => all.filter((e) => e.scrollWidth > e.clientWidth).map((e) => e.tagName));
+
+test.describe('at 390, 960 and 1,280 pixels', () => {
+  const world = useWorld();
+  for (const [name, screen] of Object.entries(SCREENS)) {
+    test(`${name} fits, and breaks no word of a label`, async ({ page }) => {
+      await openScreen(page, world, screen);
+      await expect(page.getByRole('heading', { level: 1 })).toBeVisible();
+      await expect(page.getByRole('status', { name: 'Loading', exact: true })).toHaveCount(0);
+      for (const width of [390, 960, 1280]) {
+        await page.setViewportSize({ width, height: 800 });
+        await expect
+          .configure({ soft: true })
+          .poll(() => overflows(page), { message: `overflow at ${width} pixels`, timeout: 3000 })
+          .toEqual([]);
+        expect.soft(await brokenWords(page), `at ${width} pixels`).toEqual([]);
+        for (const colorScheme of process.env.SHOTS ? (['dark', 'light'] as const) : []) {
+          await page.emulateMedia({ colorScheme });
+          await expect(page.locator('html')).toHaveAttribute('data-theme', colorScheme);
+          await page.screenshot({ path: join(process.env.SHOTS!, `${name}-${width}-${colorScheme}.png`), fullPage: !screen.click });
+        }
+      }
+    });
+  }
+});
+
+test('a long word in a row of figures stays whole', async ({ page }) => {
+  await page.goto('/brokers/1');
+  await expect(page.locator('.stat').first()).toBeVisible();
+  await page
+    .locator('.stats')
+    .first()
+    .evaluate((stats) => {
+      const stat = stats.querySelector('.stat')!;
+      stat.querySelector('.stat-value')!.textContent = 'Unavailable';
+      stats.replaceChildren(...Array.from({ length: 7 }, () => stat.cloneNode(true)));
+    });
+  for (const width of [390, 960, 1280]) {
+    await page.setViewportSize({ width, height: 800 });
+    expect(await brokenWords(page), `at ${width} pixels`).toEqual([]);
+  }
+});
+
+test('on a phone, a menu shows every page', async ({ page }) => {
+  await page.setViewportSize({ width: 390, height: 800 });
+  await page.goto('/topics');
+  await page.getByRole('button', { name: 'Menu' }).click();
+  const links = page.getByRole('navigation', { name: 'Main' }).getByRole('link');
+  await expect(links).toHaveCount(11);
+  for (const link of await links.all()) await expect(link).toBeInViewport({ ratio: 1 });
+  await checkScreen(page, 'menu');
+  await links.last().click();
+  await expect(page.getByRole('heading', { level: 1 })).toHaveText('Quotas');
+  await expect(links).toHaveCount(0);
 });
