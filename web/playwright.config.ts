@@ -1,4 +1,5 @@
 import { defineConfig } from '@playwright/test';
+import { NEED_BARNABAS } from './e2e/apache';
 
 function projects() {
   if (process.env.SITE) return [{ name: 'site', testMatch: 'site.spec.ts' }];
@@ -15,6 +16,7 @@ export default defineConfig({
   testDir: 'e2e',
   projects: projects(),
   globalSetup: process.env.SITE ? [] : './e2e/setup.ts',
+  grepInvert: process.env.APACHE_KAFKA ? Object.keys(NEED_BARNABAS).map((title) => new RegExp(title)) : undefined,
   workers: 1,
   retries: 0,
   forbidOnly: true,

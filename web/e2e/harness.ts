@@ -4,7 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test as base, expect, type Page } from '@playwright/test';
 import type axe from 'axe-core';
-import { type Child, type Cluster, run, start, startDev, stop } from './processes';
+import { startCluster } from './apache';
+import { type Child, type Cluster, run, start, stop } from './processes';
 
 export { expect };
 
@@ -111,7 +112,13 @@ export const test = base.extend<{ guards: void }, { secure: Secure }>({
   secure: [
     async ({}, use) => {
       const dir = mkdtempSync(join(tmpdir(), 'barnabas-console-'));
-      const { child, cluster } = await startDev(dir, ['--secure', '--nodes', '1', '--override', 'offsets.topic.num.partitions=3']);
+      const { cluster, stop: stopCluster } = await startCluster(dir, [
+        '--secure',
+        '--nodes',
+        '1',
+        '--override',
+        'offsets.topic.num.partitions=3',
+      ]);
       const config = join(dir, 'security', 'admin.properties');
       const adminPassword = /password="(.*)"/.exec(readFileSync(config, 'utf8'))![1]!;
       await use({
@@ -126,7 +133,7 @@ export const test = base.extend<{ guards: void }, { secure: Secure }>({
           await expect(page.getByRole('button', { name: 'Sign out' })).toBeVisible();
         },
       });
-      await stop(child);
+      await stopCluster();
       rmSync(dir, { recursive: true, force: true, maxRetries: 5 });
     },
     { scope: 'worker', timeout: 240_000 },

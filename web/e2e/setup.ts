@@ -2,7 +2,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { startConsole, startDev, stop } from './processes';
+import { startCluster } from './apache';
+import { startConsole, stop } from './processes';
 
 const SETTINGS = [
   'broker.rack=rack-{node}',
@@ -16,7 +17,7 @@ const SETTINGS = [
 
 export default async function setup() {
   const dir = mkdtempSync(join(tmpdir(), 'barnabas-console-'));
-  const { child, cluster } = await startDev(
+  const { cluster, stop: stopCluster } = await startCluster(
     dir,
     SETTINGS.flatMap((setting) => ['--override', setting]),
   );
@@ -31,7 +32,7 @@ export default async function setup() {
   ]);
   process.env.CONSOLE_STACK = JSON.stringify({ ...cluster, readOnly: readOnly.url });
   return async () => {
-    await Promise.all([stop(readOnly.child), stop(child)]);
+    await Promise.all([stop(readOnly.child), stopCluster()]);
     rmSync(dir, { recursive: true, force: true, maxRetries: 5 });
   };
 }
