@@ -107,7 +107,14 @@ export async function startCluster(dir: string, args: string[]): Promise<{ clust
   const credentials = secure ? ['--command-config', join(dir, 'security', 'admin.properties')] : [];
   const admin = (tool: string, rest: string[]) => run([tool, '--bootstrap-server', cluster.bootstrap, ...credentials, ...rest]);
   const nodeDirs = cluster.pids.map((_, i) => join(dir, `node-${i + 1}`));
-  const brokers = nodeDirs.map((nodeDir) => startBroker(nodeDir, nodeDirs.length));
+  const brokers: Child[] = [];
+  // As in barnabas dev, a broker that is killed is restarted.
+  function supervise(i: number) {
+    brokers[i] = startBroker(nodeDirs[i]!, nodeDirs.length).on('exit', (_, signal) => {
+      if (signal === 'SIGKILL' && !brokers[i]!.killed) supervise(i);
+    });
+  }
+  for (const i of nodeDirs.keys()) supervise(i);
   const failure = () => nodeDirs.map((nodeDir) => readFileSync(join(nodeDir, 'apache.log'), 'utf8').slice(-2000)).join('\n');
   await expect
     .poll(() => admin('broker-api-versions', []).then((text) => text.match(/\(id: /g)?.length, failure), { timeout: 180_000 })
