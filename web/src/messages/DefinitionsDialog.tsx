@@ -1,7 +1,7 @@
 import { useMutation, useQuery } from '@tanstack/react-query';
 import { FilePlus, FolderPlus, X } from 'lucide-react';
 import { useRef, useState } from 'react';
-import { Button, Dialog, ErrorNotice, formatBytes, Row, SelectField, Table } from '../ui';
+import { Button, CancelButton, Dialog, ErrorNotice, formatBytes, Row, SelectField, Table } from '../ui';
 import { describe, type ProtoFile, useDefinitions } from './definitions';
 
 /** The server's limit. It is checked here too, so that a huge file is not read. */
@@ -48,7 +48,7 @@ export function DefinitionsDialog({ topic, onClose }: { topic: string; onClose: 
       onClose={onClose}
       footer={
         <>
-          <Button onClick={onClose}>Cancel</Button>
+          <CancelButton />
           <Button kind="primary" disabled={files.length > 0 && !compiled.data} onClick={() => apply.mutate()}>
             Apply
           </Button>
