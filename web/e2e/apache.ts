@@ -8,7 +8,13 @@ import { type Child, type Cluster, run, serve, startDev, stop } from './processe
 type Settings = Record<string, string>;
 
 /** The tests that need a Barnabas node, by a part of their titles, and why. */
-export const NEED_BARNABAS: Settings = {};
+export const NEED_BARNABAS: Settings = {
+  'show at once what has been stuck': 'Only the admin listener of a Barnabas node reports a partition that was stuck before the visit.',
+  'a share group shows the record that comes back': 'Only that listener reports the records in flight.',
+};
+
+/** Guards the single steps that need the admin listener of a Barnabas node, in tests that run on both. */
+export const hasAdminListeners = !process.env.APACHE_KAFKA;
 
 const PASSWORD = 'of-a-service';
 const JSON_CONVERTER = 'org.apache.kafka.connect.json.JsonConverter';

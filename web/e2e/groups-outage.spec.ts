@@ -1,13 +1,14 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { startCluster } from './apache';
 import { LOAD, move, records } from './groups-setup';
 import { checkScreen, expect, test } from './harness';
-import { run, startDev, stop } from './processes';
+import { run } from './processes';
 
 test('with a broker down, lags are lower bounds and a move says why it stands still', async ({ page }) => {
   const dir = mkdtempSync(join(tmpdir(), 'barnabas-console-'));
-  const { child, cluster } = await startDev(dir, ['--override', 'offsets.topic.num.partitions=3']);
+  const { cluster, stop } = await startCluster(dir, ['--override', 'offsets.topic.num.partitions=3']);
   const cli = (tool: string, args: string, stdin?: string) =>
     run([tool, '--bootstrap-server', cluster.bootstrap, ...args.split(' ')], stdin);
   const pid = cluster.pids[2]!;
@@ -36,7 +37,7 @@ test('with a broker down, lags are lower bounds and a move says why it stands st
     await checkScreen(page, 'reassignments-waiting');
   } finally {
     process.kill(pid, 'SIGCONT');
-    await stop(child);
+    await stop();
     rmSync(dir, { recursive: true, force: true, maxRetries: 5 });
   }
 });

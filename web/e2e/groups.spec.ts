@@ -1,3 +1,4 @@
+import { hasAdminListeners } from './apache';
 import { commit, committed, createGroup, openTransaction, records } from './groups-setup';
 import { checkScreen, cli, expect, produce, stack, startCli, test, unique } from './harness';
 import { stop } from './processes';
@@ -29,7 +30,7 @@ for (const protocol of ['classic', 'consumer']) {
     if (protocol === 'classic') await checkScreen(page, 'group-members');
     await page.getByRole('link', { name: 'Rebalances' }).click();
     await page.reload();
-    await expect(page.getByRole('row', { name: 'A member joined' }).last()).toContainText('<b>billing</b>');
+    if (hasAdminListeners) await expect(page.getByRole('row', { name: 'A member joined' }).last()).toContainText('<b>billing</b>');
     if (protocol === 'classic') await checkScreen(page, 'group-rebalances');
 
     await page.getByRole('button', { name: 'Reset offsets' }).click();
