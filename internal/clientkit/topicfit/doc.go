@@ -18,5 +18,6 @@
 //	keys.go       keys with their partitions
 //	placement.go  the partition of a key
 //	encoding.go   comparing keys and values with the recent ones
+//	schemas.go    whether the topic has schemas, also by its subjects
 //	config.go     retention, and the size limit
 package topicfit
