@@ -128,7 +128,7 @@ func fill(text string, names map[string]string) string {
 
 // learn keeps the identifiers that the services choose, for later rows.
 func learn(names map[string]string, response string) {
-	for _, name := range []string{"guid", "cluster_id", "consumer_id", "digest"} {
+	for _, name := range []string{"guid", "cluster_id", "consumer_id"} {
 		if m := regexp.MustCompile(`"` + name + `":"([^"]+)"`).FindStringSubmatch(response); m != nil {
 			names[name] = m[1]
 		}

@@ -48,13 +48,64 @@ test('dead letters go back to their partition, and one without an origin is left
   await page.goto(`/topics/${dead}`);
   await page.getByLabel('Select all records of the list').check();
   await page.getByRole('button', { name: 'Send dead letters back' }).click();
-  await expect(dialog.getByRole('alert')).toContainText('2 records cannot be written');
+  await expect(dialog.getByRole('alert')).toContainText('2 letters are left out');
   await expect(dialog.getByRole('row', { name: 'p-2' })).toContainText('<b>gone</b>');
-  await expect(dialog.getByRole('button', { name: 'Send 3 records' })).toBeDisabled();
   await checkScreen(page, 'dead-letters');
-  await dialog.getByRole('button', { name: 'Leave them out' }).click();
-  await dialog.getByRole('button', { name: 'Send 1 record' }).click();
+  await dialog.getByRole('button', { name: 'Send 1 letter' }).click();
   await dialog.getByRole('button', { name: 'Done' }).click();
   expect(await read(origin, 1)).toBe('Partition:2\ttrace:7\tp-1\tpaid\n');
   await expect(page.getByRole('group', { name: 'Selected records' })).toContainText('2 selected');
+
+  await page.getByLabel('Select offset 0 of partition 0').check();
+  await page.getByRole('button', { name: 'Send dead letters back' }).click();
+  await expect(dialog.getByRole('row', { name: 'p-1' })).toContainText('It has been returned already');
+  await expect(dialog.getByRole('button', { name: 'Send 0 letters' })).toBeDisabled();
+});
+
+test('a superseded letter is returned only on request', async ({ page }) => {
+  const [origin, dead] = [unique('prices'), unique('dead-letters')];
+  await createTopic(origin, 1, ['--config', 'cleanup.policy=compact']);
+  await createTopic(dead);
+  await produce(origin, ['a:1\ttea\told', 'a:1\ttea\tnew'], WITH_HEADERS);
+  await produce(dead, [`dead-letter-topic:${origin},dead-letter-partition:0,dead-letter-offset:0\ttea\told`], WITH_HEADERS);
+  const dialog = page.getByRole('dialog');
+
+  await page.goto(`/topics/${dead}`);
+  await page.getByLabel('Select offset 0 of partition 0').check();
+  await page.getByRole('button', { name: 'Send dead letters back' }).click();
+  await expect(dialog.getByRole('row', { name: 'tea' })).toContainText('Its key has a newer record at offset 1');
+  await expect(dialog.getByRole('button', { name: 'Send 0 letters' })).toBeDisabled();
+  await dialog.getByLabel('Also send superseded letters').check();
+  await dialog.getByRole('button', { name: 'Send 1 letter' }).click();
+  await expect(dialog).toContainText(`Returned: 1 record to ${origin}`);
+});
+
+test('a letter is edited and encoded with the schema of its origin', async ({ page }) => {
+  const [origin, dead] = [unique('invoices'), unique('dead-letters')];
+  await createTopic(origin);
+  await createTopic(dead);
+  const schema = JSON.stringify({ type: 'record', name: 'Invoice', fields: [{ name: 'currency', type: 'string' }] });
+  const headers = { 'Content-Type': 'application/json' };
+  const registered = await fetch(`${stack().registry}/subjects/${origin}-value/versions`, {
+    method: 'POST',
+    headers,
+    body: JSON.stringify({ schema }),
+  });
+  expect(registered.ok).toBe(true);
+  await produce(dead, [`dead-letter-topic:${origin},dead-letter-partition:0\ti-7\t{"currency":7}`], WITH_HEADERS);
+  const dialog = page.getByRole('dialog');
+
+  await page.goto(`/topics/${dead}`);
+  await page.getByLabel('Select offset 0 of partition 0').check();
+  await page.getByRole('button', { name: 'Send dead letters back' }).click();
+  await expect(dialog.getByRole('row', { name: 'i-7' })).toContainText('have a schema and this one has none');
+  await dialog.getByRole('button', { name: 'Edit offset 0 of partition 0' }).click();
+  await expect(dialog.getByLabel('Value subject')).toHaveValue(`${origin}-value`);
+  await dialog.getByLabel('Value', { exact: true }).fill('{"currency":"EUR"}');
+  await checkScreen(page, 'dead-letter-edit');
+  await dialog.getByRole('button', { name: 'Keep the edit' }).click();
+  await dialog.getByRole('button', { name: 'Send 1 letter' }).click();
+  await dialog.getByRole('link', { name: 'offset 0' }).click();
+  await expect(page.getByRole('dialog')).toContainText('Avro');
+  await expect(page.getByRole('dialog')).toContainText('EUR');
 });

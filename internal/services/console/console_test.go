@@ -104,7 +104,7 @@ func eachRoute(c *consoletest.Console, f func(method, path string)) {
 func TestReadOnlyModeRefusesEveryChange(t *testing.T) {
 	t.Parallel()
 	c := consoletest.Start(t, map[string]string{"bootstrap.servers": testnode.Start(t, kafkatest.Topic("t", 1)).Addr(), "read.only": "true"})
-	harmless := regexp.MustCompile(`^POST .*/(search|tail|download|records/t/t|encodings/describe|reset-preview|copy-preview|plan|validate|compatibility|check|changes/outcome)$`)
+	harmless := regexp.MustCompile(`^POST .*/(search|tail|download|records/t/t|encodings/describe|reset-preview|copy-preview|return-preview|plan|validate|compatibility|check|changes/outcome)$`)
 	refused := 0
 	eachRoute(c, func(method, path string) {
 		if method == "GET" || harmless.MatchString(method+" "+path) {

@@ -2,6 +2,7 @@ package console_test
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"reflect"
@@ -48,19 +49,31 @@ func (r rig) contents(topic string, partition int32) (all []*kgo.Record) {
 	return all
 }
 
-// previewCopy returns the preview, and enters its digest in the job.
 func (r rig) previewCopy(from, to string, job *copying.Job) (preview copying.Preview) {
 	r.t.Helper()
 	r.Must("POST", "/api/topics/"+from+"/copy-preview?to="+to, job, &preview)
-	job.Digest = preview.Digest
 	return preview
 }
 
 func (r rig) copyRecords(from, to string, job copying.Job) (outcomes []copying.Outcome) {
 	r.t.Helper()
-	r.previewCopy(from, to, &job)
 	r.Must("POST", "/api/topics/"+from+"/copy?to="+to, job, &outcomes)
 	return outcomes
+}
+
+// postSeen returns the status of a change that is based on a preview.
+func (r rig) postSeen(path string, basis backend.Basis, body any) int {
+	r.t.Helper()
+	encoded, err := json.Marshal(body)
+	r.check(err)
+	request, err := http.NewRequestWithContext(r.t.Context(), http.MethodPost, r.URL+path, bytes.NewReader(encoded))
+	r.check(err)
+	request.Header.Set("Content-Type", "application/json")
+	request.Header.Set("If-Match", string(basis))
+	response, err := r.HTTP.Do(request)
+	r.check(err)
+	r.check(response.Body.Close())
+	return response.StatusCode
 }
 
 func headersOf(pairs ...string) (headers []kgo.RecordHeader) {
@@ -109,9 +122,7 @@ func TestACopyHasTheBytesAndTheOrderOfItsRecords(t *testing.T) {
 		}
 	}
 
-	if preview := r.previewCopy("from", "wide", &job); !strings.Contains(fmt.Sprint(preview.Warnings), "older than retention.ms") {
-		t.Errorf("warnings about old timestamps: %q", preview.Warnings)
-	}
+	r.refuses(409, "older than retention.ms", "POST", "/api/topics/from/copy?to=wide", job)
 	producer, err := client.NewProducer(client.Properties{"bootstrap.servers": r.addr})
 	r.check(err)
 	defer func() { r.check(producer.Close()) }()
@@ -129,9 +140,9 @@ func TestACopyWritesNothingThatItsPreviewDidNotShow(t *testing.T) {
 	r := startRig(t, kafkatest.Topic("from", 1), kafkatest.Topic("to", 1), kafkatest.Topic("other", 1), testnode.AutoCreateTopics()) // the console must not create a missing topic
 	good := r.put(&kgo.Record{Topic: "from", Value: []byte("good")})
 	const path = "/api/topics/from/copy?to=to"
-	r.refuses(409, "not those of the preview", "POST", path, good)
-	r.previewCopy("from", "other", &good)
-	r.refuses(409, "not those of the preview", "POST", path, good)
+	if status := r.postSeen(path, r.previewCopy("from", "other", &good).Basis, good); status != http.StatusPreconditionFailed {
+		t.Errorf("a copy with the preview of another topic gives %d", status)
+	}
 	r.refuses(404, "There is no topic", "POST", "/api/topics/from/copy-preview?to=typo", good)
 	r.refuses(400, "Select 1 to", "POST", path, copying.Job{Records: make([]backend.Source, 2001)})
 
@@ -183,54 +194,41 @@ func TestACopyWarnsOfCompactionAndReportsEachRefusal(t *testing.T) {
 	}
 }
 
-func TestDeadLettersGoBackToThePartitionThatTheirLastFailureNames(t *testing.T) {
+func TestACopyRefusesPlainTextAmongRecordsWithASchema(t *testing.T) {
 	t.Parallel()
-	r := startRig(t, kafkatest.Topic("dead", 1), kafkatest.Topic("orders", 3), kafkatest.Topic("_schemas", 1))
-	const two = "\x00\x00\x00\x02"
-	own := []string{"x-original-uri", "/a", "dead-letter-owner", "mine", "x-exception-team", "a", "x-original-topic-owner", "b", "trace", "\xff"}
-	var letters []*kgo.Record
-	for _, failure := range [][]string{
-		{"__connect.errors.topic", "orders", "__connect.errors.partition", "2", "__connect.errors.stage", "VALUE_CONVERTER"},
-		{"__streams.errors.topic", "orders", "__streams.errors.partition", "2", "__streams.errors.message", "m"},
-		{"__dlq.errors.topic", "orders", "__dlq.errors.partition", "2", "__dlq.errors.delivery.count", "5"},
-		{"kafka_dlt-original-topic", "earlier", "kafka_dlt-original-partition", "\x00\x00\x00\x00", "kafka_dlt-original-topic", "orders", "kafka_dlt-original-partition", two},
-		{"kafka_original-topic", "orders", "kafka_original-partition", two, "retry_topic-attempts", two, "kafka_exception-message", "m"},
-		{"x-original-topic", "orders", "x-original-partition", two, "x-original-timestamp-type", "CreateTime", "x-exception-fqcn", "E"},
-		{"dead-letter-topic", "orders", "dead-letter-partition", "2", "dead-letter-reason", "r"},
-	} {
-		letters = append(letters, &kgo.Record{Topic: "dead", Key: []byte("k"), Value: []byte(failure[0]), Headers: headersOf(slices.Concat(own, failure)...)})
+	r := startRig(t, kafkatest.Topic("from", 1), kafkatest.Topic("typed", 1))
+	r.put(&kgo.Record{Topic: "typed", Value: []byte("\x00\x00\x00\x00\x01\x14some words")})
+	job := r.put(&kgo.Record{Topic: "from", Value: []byte("plain")})
+	r.refuses(409, "have a schema and this one has none", "POST", "/api/topics/from/copy?to=typed", job)
+	job.AllowPlain = true
+	if o := r.copyRecords("from", "typed", job); o[0].ToOffset != 1 {
+		t.Errorf("%+v", o)
 	}
-	job := r.put(letters...)
-	job.SendBack = true
-	r.copyRecords("dead", "", job)
-	job.KeepFailureHeaders = true
-	r.copyRecords("dead", "", job)
-	returned := r.contents("orders", 2)
-	if len(returned) != 2*len(letters) {
-		t.Fatalf("%d records came back: %s", len(returned), r.Body)
-	}
-	for i, letter := range letters {
-		if got := returned[i]; !bytes.Equal(got.Value, letter.Value) || !reflect.DeepEqual(got.Headers, headersOf(own...)) {
-			t.Errorf("%s came back with %q", letter.Value, got.Headers)
-		}
-		if got := returned[len(letters)+i]; !reflect.DeepEqual(got.Headers, letter.Headers) {
-			t.Errorf("%s kept only %q", letter.Value, got.Headers)
-		}
-	}
+}
 
-	for problem, headers := range map[string][]string{
-		"no header names the topic":     own,
-		"no key and no value":           {"__dlq.errors.topic", "orders", "__dlq.errors.partition", "2"},
-		"is empty":                      {"__streams.errors.topic", ""},
-		"There is no topic":             {"dead-letter-topic", "not/a topic"},
-		"the internal topic":            {"__connect.errors.topic", "_schemas", "__connect.errors.partition", "0"},
-		"has no partition 3":            {"__connect.errors.topic", "orders", "__connect.errors.partition", "3"},
-		"not the number of a partition": {"x-original-topic", "orders", "x-original-partition", "\xff\xff\xff\xff"},
-	} {
-		job := r.put(&kgo.Record{Topic: "dead", Headers: headersOf(headers...)})
-		job.SendBack = true
-		r.previewCopy("dead", "", &job)
-		r.refuses(http.StatusConflict, problem, "POST", "/api/topics/dead/copy", job)
+func TestALetterIsReturnedAsItsPreviewShowedIt(t *testing.T) {
+	t.Parallel()
+	r := startRig(t, kafkatest.Topic("dead", 1), kafkatest.Topic("orders", 3))
+	letter := &kgo.Record{Topic: "dead", Key: []byte("k"), Value: []byte("bad"), Headers: headersOf("x-original-topic", "orders", "x-original-partition", "2")}
+	records := append(r.put(letter).Records, backend.Source{Offset: 99})
+	edited := func(format, text string) map[string]any {
+		return map[string]any{"records": records, "edits": []any{map[string]any{"offset": 0, "value": map[string]string{"format": format, "text": text}}}}
+	}
+	const path = "/api/topics/dead/return"
+	var preview copying.ReturnReport
+	r.Must("POST", path+"-preview", edited("json", "{"), &preview)
+	if l := preview.Letters; !strings.Contains(l[0].Reason, "cannot be encoded") || !strings.Contains(l[1].Reason, "no committed record") {
+		t.Errorf("the preview is %s", r.Body)
+	}
+	r.Must("POST", path+"-preview", edited("text", "good"), &preview)
+	statuses := []int{r.postSeen(path, preview.Basis, edited("text", "other")), r.postSeen(path, preview.Basis, edited("text", "good")),
+		r.postSeen(path, preview.Basis, edited("text", "good")), r.Do("POST", path, edited("text", "good"), nil)}
+	if !slices.Equal(statuses, []int{412, 200, 412, 200}) || !strings.Contains(string(r.Body), `"earlier"`) {
+		t.Errorf("statuses %v, and then %s", statuses, r.Body)
+	}
+	reader := r.engine(kgo.ConsumeTopics("orders"))
+	if got := reader.PollFetches(testwait.Context(t)).Records(); len(got) != 1 || got[0].Partition != 2 || string(got[0].Value) != "good" {
+		t.Errorf("the origin has %+v", got)
 	}
 }
 
@@ -241,11 +239,9 @@ func TestAPreviewShowsADestinationThatTheUserMayNotWrite(t *testing.T) {
 	job := r.put(&kgo.Record{Topic: "from", Headers: headersOf("x-original-topic", "open")}, &kgo.Record{Topic: "from", Headers: headersOf("x-original-topic", "closed")})
 	r.Must("POST", "/api/acls", []access.ACL{{Principal: "User:ANONYMOUS", Host: "*", Permission: "ALLOW", ResourceType: "TOPIC", PatternType: "LITERAL", Name: "closed", Operations: []string{"READ"}}}, nil)
 	r.Until("the refusal of a copy", func() bool { return r.Do("POST", "/api/topics/from/copy-preview?to=closed", job, nil) == 403 })
-	job.SendBack = true
-	if steps := r.previewCopy("from", "", &job).Steps; steps[0].Problem != "" || !strings.Contains(steps[1].Problem, "may not write") {
-		t.Errorf("the steps are %+v", steps)
-	}
-	if status := r.Do("POST", "/api/topics/from/copy", job, nil); status < 400 || len(r.contents("open", 0)) > 0 {
-		t.Errorf("status %d, or a record was written", status)
+	var preview copying.ReturnReport
+	r.Must("POST", "/api/topics/from/return-preview", copying.Return{Records: job.Records}, &preview)
+	if l := preview.Letters; l[0].State != "ready" || l[1].State != "refused" || !strings.Contains(l[1].Reason, "may not write") {
+		t.Errorf("the preview is %s", r.Body)
 	}
 }

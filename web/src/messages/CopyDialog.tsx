@@ -3,7 +3,6 @@ import { Copy, Undo2 } from 'lucide-react';
 import { useState } from 'react';
 import {
   api,
-  ApiError,
   Badge,
   Button,
   Checkbox,
@@ -12,6 +11,7 @@ import {
   formatBytes,
   formatCount,
   href,
+  known,
   Link,
   Loaded,
   Notice,
@@ -26,13 +26,15 @@ import {
   useGet,
 } from '../ui';
 import type { Message } from './record';
+import { ReturnDialog } from './ReturnDialog';
 import { idOf, type Position } from './selection';
+import { keysOf, sourceColumns, summarize } from './steps';
 
 interface Step extends Position {
   toTopic: string;
   toPartition: number;
   bytes: number;
-  removedHeaders: number;
+  lacksSchema: boolean;
   problem: string;
 }
 
@@ -40,7 +42,7 @@ interface Preview {
   steps: Step[];
   partitioning: string;
   warnings: string[];
-  digest: string;
+  basis: string;
 }
 
 interface Outcome extends Step {
@@ -63,7 +65,7 @@ interface Props extends CopyJob {
 
 const PARTITIONINGS = [
   { value: 'same', label: 'The same number' },
-  { value: 'key', label: 'By key, as Java’s producer does' },
+  { value: 'key', label: 'By key' },
 ];
 
 export const CopyButtons = ({ messages, onOpen }: { messages: Message[]; onOpen: (job: CopyJob) => void }) => (
@@ -77,26 +79,28 @@ export const CopyButtons = ({ messages, onOpen }: { messages: Message[]; onOpen:
   </>
 );
 
+export const CopyDialog = ({ sendBack, ...props }: Props) => (sendBack ? <ReturnDialog {...props} /> : <PlainCopyDialog {...props} />);
+
 /** What is written is exactly what the preview shows. */
-export function CopyDialog({ topic, messages, sendBack, onWritten, onClose }: Props) {
+function PlainCopyDialog({ topic, messages, onWritten, onClose }: Omit<Props, 'sendBack'>) {
   const [typed, setTyped] = useState('');
   const [partitioning, setPartitioning] = useState('');
   const [keepTimestamps, setKeepTimestamps] = useState(false);
-  const [keepFailureHeaders, setKeepFailureHeaders] = useState(false);
+  const [allowPlain, setAllowPlain] = useState(false);
   const [leftOut, setLeftOut] = useState(new Set<string>());
 
   const to = typed.trim();
-  const topics = useGet<Paged<{ name: string }>>('/api/topics', { q: to, internal: true, limit: 500 }, { enabled: !sendBack, keep: true });
-  const names = topics.data?.rows.map((t) => t.name) ?? [];
+  const topics = useGet<Paged<{ name: string }>>('/api/topics', { q: to, internal: true, limit: 500 }, { keep: true });
+  const names = known(topics)?.rows.map((t) => t.name);
   const records = messages
     .filter((m) => !leftOut.has(idOf(m)))
     .map(({ partition, offset, timestampMs }) => ({ partition, offset, timestampMs }));
   const path = `/api/topics/${encodeURIComponent(topic)}/copy`;
-  const params = { to: sendBack ? undefined : to };
-  const body = { records, sendBack, partitioning, keepTimestamps, keepFailureHeaders };
+  const params = { to };
+  const body = { records, partitioning, keepTimestamps, allowPlain };
   // A preview reads the records, so it waits for the name of a topic that may exist.
-  const named = sendBack || names.includes(to) || (to !== '' && topics.isError);
-  const copy = useAction((digest: string) => api<Outcome[]>('POST', path, { params, body: { ...body, digest } }), {
+  const named = names?.includes(to) || (to !== '' && topics.isError);
+  const copy = useAction((basis: string) => api<Outcome[]>('POST', path, { params, body, basis }), {
     onSuccess(outcomes) {
       const written = outcomes.filter((o) => o.state === 'written');
       onWritten(written);
@@ -112,8 +116,8 @@ export function CopyDialog({ topic, messages, sendBack, onWritten, onClose }: Pr
     refetchOnWindowFocus: false,
   });
 
-  const title = sendBack ? 'Send dead letters back' : 'Copy records';
-  const keys = new Map(messages.map((m) => [idOf(m), m.key.format === 'null' ? 'null' : m.key.text.slice(0, 60)]));
+  const title = 'Copy records';
+  const keys = keysOf(messages);
   if (copy.data) {
     return (
       <Dialog wide title={title} onClose={onClose} footer={<Button onClick={onClose}>Done</Button>}>
@@ -125,38 +129,28 @@ export function CopyDialog({ topic, messages, sendBack, onWritten, onClose }: Pr
   const footer = (
     <>
       <Button onClick={onClose}>Cancel</Button>
-      <Button kind="primary" writes disabled={!ready || copy.isPending} onClick={() => copy.mutate(preview.data!.digest)}>
-        {sendBack ? 'Send' : 'Copy'} {plural(records.length, 'record')}
+      <Button kind="primary" writes disabled={!ready || copy.isPending} onClick={() => copy.mutate(preview.data!.basis)}>
+        Copy {plural(records.length, 'record')}
       </Button>
     </>
   );
   return (
     <Dialog wide title={title} onClose={onClose} footer={footer}>
       <ErrorNotice error={copy.error} />
-      {copy.error instanceof ApiError && [0, 502, 504].includes(copy.error.status) && (
-        <Notice tone="warn" title="The records may have been written">
-          Look for them in their destination before you send them again.
-        </Notice>
-      )}
-      {sendBack ? (
-        <p>
-          Each record goes to the topic and partition that its headers name. Every group that reads that topic receives it again. It also
-          stays in {topic}.
-        </p>
-      ) : (
-        <Row>
-          <TextField label="To topic" value={typed} onChange={setTyped} list={names} mono />
-          <SelectField
-            label="Partition"
-            value={partitioning || (preview.data?.partitioning ?? 'same')}
-            onChange={setPartitioning}
-            options={PARTITIONINGS}
-          />
-        </Row>
-      )}
+      <Row>
+        <TextField label="To topic" value={typed} onChange={setTyped} list={names} mono />
+        <SelectField
+          label="Partition"
+          value={partitioning || (preview.data?.partitioning ?? 'same')}
+          onChange={setPartitioning}
+          options={PARTITIONINGS}
+        />
+      </Row>
       <Row>
         <Checkbox label="Keep the timestamps" checked={keepTimestamps} onChange={setKeepTimestamps} />
-        {sendBack && <Checkbox label="Keep the headers about the failure" checked={keepFailureHeaders} onChange={setKeepFailureHeaders} />}
+        {(allowPlain || known(preview)?.steps.some((s) => s.lacksSchema)) && (
+          <Checkbox label="Also copy records without a schema" checked={allowPlain} onChange={setAllowPlain} />
+        )}
       </Row>
       {named ? (
         <Loaded query={preview}>
@@ -167,21 +161,6 @@ export function CopyDialog({ topic, messages, sendBack, onWritten, onClose }: Pr
       )}
     </Dialog>
   );
-}
-
-function sourceColumns(keys: Map<string, string>) {
-  return [
-    { header: 'Partition', right: true, cell: (s: Step) => s.partition },
-    { header: 'Offset', right: true, cell: (s: Step) => s.offset },
-    { header: 'Key', cell: (s: Step) => <code>{keys.get(idOf(s))}</code> },
-  ];
-}
-
-/** Counts the records for each destination, so that none hides on a later page of the table. */
-function summarize(steps: Step[]) {
-  const counts = new Map<string, number>();
-  for (const { toTopic } of steps) counts.set(toTopic, (counts.get(toTopic) ?? 0) + 1);
-  return [...counts].map(([topic, count]) => `${plural(count, 'record')} to ${topic}`).join(', ');
 }
 
 function Steps({ preview, keys, onLeaveOut }: { preview: Preview; keys: Map<string, string>; onLeaveOut: (steps: Step[]) => void }) {
@@ -214,13 +193,7 @@ function Steps({ preview, keys, onLeaveOut }: { preview: Preview; keys: Map<stri
           ...sourceColumns(keys),
           {
             header: 'Destination',
-            cell: (s) =>
-              s.problem || (
-                <>
-                  {s.toTopic}, partition {s.toPartition}{' '}
-                  {s.removedHeaders > 0 && <span className="muted">without {plural(s.removedHeaders, 'header')}</span>}
-                </>
-              ),
+            cell: (s) => s.problem || `${s.toTopic}, partition ${s.toPartition}`,
           },
           { header: 'Size', right: true, cell: (s) => <span className="nowrap">{formatBytes(s.bytes)}</span> },
         ]}

@@ -13,6 +13,7 @@
 //	basis.go     the state that a change was based on
 //	coordinators.go what no broker lists while a coordinator is down
 //	session.go   the clients of one user
+//	transactional.go a producer with a transactional id
 //	cache.go     Cached and State
 //	background.go work that outlasts a request, and what it needs of a session
 //	metadata.go  brokers and topics, from a broker that responds

@@ -1,7 +1,6 @@
-// Package copying copies selected records to another topic, and sends dead letters back to the
-// topics that they came from.
+// Package copying copies selected records to another topic, and returns dead letters through the package deadletters.
 //
-// Invariants:
+// Invariants of a copy:
 //
 //  1. A copy has the bytes of its record: key, value and headers are never decoded.
 //  2. What is written is what the preview showed. A change in between refuses the whole request.
@@ -11,9 +10,9 @@
 //
 // Files:
 //
-//	routes.go        routes and requests
-//	dead_letters.go  the headers that name a dead letter's origin
-//	plan.go          the destination of each record
-//	warnings.go      what the preview says about a destination
-//	write.go         writing a plan
+//	routes.go    routes and requests
+//	plan.go      the destination of each record
+//	warnings.go  what the preview says about a destination
+//	write.go     writing a plan
+//	letters.go   the requests that return dead letters
 package copying

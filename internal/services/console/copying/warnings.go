@@ -1,14 +1,10 @@
 package copying
 
 import (
-	"context"
 	"fmt"
 	"strconv"
 	"strings"
-	"time"
 
-	"barnabas/client"
-	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/services/console/backend"
 )
@@ -19,50 +15,32 @@ type Preview struct {
 	// Partitioning is the job's, or the one that was chosen for it.
 	Partitioning string   `json:"partitioning"`
 	Warnings     []string `json:"warnings"`
-	// Digest is passed on to the copy.
-	Digest string `json:"digest"`
+	// Basis is passed on to the copy.
+	Basis backend.Basis `json:"basis"`
 }
 
-// settingsTimeout keeps a broker that hangs from using up the time of a preview.
-const settingsTimeout = 4 * time.Second
-
-func (p *plan) preview(ctx context.Context, s *backend.Session) Preview {
-	ctx, cancel := context.WithTimeout(ctx, settingsTimeout)
-	defer cancel()
-	out := Preview{Steps: p.steps, Partitioning: p.job.Partitioning, Warnings: []string{}, Digest: p.digest()}
-	byTopic := map[string][]Step{}
-	for _, step := range p.steps {
-		if step.Problem == "" {
-			byTopic[step.ToTopic] = append(byTopic[step.ToTopic], step)
-		}
+func (p *plan) preview() Preview {
+	out := Preview{Steps: p.steps, Partitioning: p.job.Partitioning, Warnings: []string{}, Basis: p.basis()}
+	topic := *p.to.Topic
+	if topic == *p.source.Topic {
+		out.Warnings = append(out.Warnings, fmt.Sprintf("The records are written to %s, the topic that already has them.", topic))
 	}
-	for _, topic := range sorting.Keys(byTopic) {
-		if topic == *p.source.Topic {
-			out.Warnings = append(out.Warnings, fmt.Sprintf("The records are written to %s, the topic that already has them.", topic))
-		}
-		if state := adminops.ServiceState(p.destinations[topic].MetadataResponseTopic); state != "" {
-			out.Warnings = append(out.Warnings, fmt.Sprintf("By its name, %s holds %s. A record that the service did not write can damage that state.", topic, state))
-		}
-		settings, err := s.Settings(ctx, client.TopicConfigs(topic))
-		if err != nil {
-			out.Warnings = append(out.Warnings, fmt.Sprintf("The configuration of %s cannot be read, so its compaction, retention and size limit were not checked: %v", topic, backend.HTTPError(err)))
-			continue
-		}
-		config := map[string]string{}
-		for _, setting := range settings {
-			config[setting.Name] = setting.Value
-		}
-		out.Warnings = append(out.Warnings, warningsAbout(topic, config, byTopic[topic], time.Now())...)
+	if state := adminops.ServiceState(p.to); state != "" {
+		out.Warnings = append(out.Warnings, fmt.Sprintf("By its name, %s holds %s. A record that the service did not write can damage that state.", topic, state))
 	}
+	if len(p.config) == 0 {
+		out.Warnings = append(out.Warnings, fmt.Sprintf("The configuration of %s cannot be read, so its compaction, retention and size limit were not checked.", topic))
+	}
+	out.Warnings = append(out.Warnings, warningsAbout(topic, p.config, p.steps)...)
 	return out
 }
 
 // warningsAbout says what a topic's configuration does to the records.
-func warningsAbout(topic string, config map[string]string, steps []Step, now time.Time) (warnings []string) {
+func warningsAbout(topic string, config map[string]string, steps []Step) (warnings []string) {
 	warn := func(format string, applies func(Step) bool) {
 		count := 0
 		for _, step := range steps {
-			if applies(step) {
+			if step.Problem == "" && applies(step) {
 				count++
 			}
 		}
@@ -78,13 +56,8 @@ func warningsAbout(topic string, config map[string]string, steps []Step, now tim
 	if limit, err := strconv.Atoi(config["max.message.bytes"]); err == nil {
 		warn("%s refuses a record that is larger than its max.message.bytes.", func(s Step) bool { return s.Bytes > limit })
 	}
-	retention, err := strconv.ParseInt(config["retention.ms"], 10, 64)
 	if config["message.timestamp.type"] == "LogAppendTime" {
 		warn("%s replaces timestamps with the time of the copy.", func(s Step) bool { return !s.record.Timestamp.IsZero() })
-	} else if err == nil && retention >= 0 && strings.Contains(config["cleanup.policy"], "delete") {
-		warn("%s may delete a record at once if its timestamp is older than retention.ms.", func(s Step) bool {
-			return !s.record.Timestamp.IsZero() && now.UnixMilli()-s.record.Timestamp.UnixMilli() > retention
-		})
 	}
 	return warnings
 }

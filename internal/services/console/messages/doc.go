@@ -42,6 +42,7 @@
 //	download.go   selected records as the JSON lines of consume
 //	secrets.go    masking Connect's configurations
 //	encode.go     typed text as bytes; examples
+//	edit.go       a new key or value for a stored record
 //	hex.go        typed hex
 //	fit.go        whether a new record suits its topic; package topicfit judges
 //	produce.go    writing one record
