@@ -12,7 +12,7 @@ func TestEachOwnCommandThatChangesAClusterHasATableOfFailedRequests(t *testing.T
 	const scenarios = "short/scenarios"
 	tables := map[string][]string{
 		"topic": {scenarios}, "consume": {scenarios}, "produce": {scenarios}, "group": {scenarios},
-		"schema": {scenarios}, "user": {scenarios}, "acl": {scenarios},
+		"schema": {scenarios}, "user": {scenarios}, "acl": {scenarios}, "dead-letters": {scenarios},
 		"connect": {"tools/connectors"}, "restore-records": {"tools/records"}, "cluster": {"tools/backups", "tools/rebalance"},
 	}
 	// These run a service, write only local files, or only read.

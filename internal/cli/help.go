@@ -16,7 +16,9 @@ func overview() string {
 	var text strings.Builder
 	text.WriteString(helpHead + dailyGroup + " (on barnabas dev, or with -b HOST:PORT or --profile NAME)\n")
 	for _, c := range shortCommands() {
-		fmt.Fprintf(&text, "  %-8s %s\n", c.Name, c.About)
+		if c.Name != "dead-letters" { // the screen is full, so only help all has it
+			fmt.Fprintf(&text, "  %-8s %s\n", c.Name, c.About)
+		}
 	}
 	text.WriteString(`Run and operate
   dev      run a local cluster with a web console; --demo adds sample data

@@ -8,6 +8,7 @@ import (
 	"barnabas/internal/cli/short/broker"
 	"barnabas/internal/cli/short/consume"
 	"barnabas/internal/cli/short/group"
+	"barnabas/internal/cli/short/letters"
 	"barnabas/internal/cli/short/produce"
 	"barnabas/internal/cli/short/profiles"
 	"barnabas/internal/cli/short/schema"
@@ -23,6 +24,7 @@ func shortCommands() []short.Command {
 		consume.Command(),
 		produce.Command(),
 		group.Command(),
+		letters.Command(),
 		schema.Command(),
 		user.Command(),
 		acl.Command(),

@@ -17,6 +17,7 @@ import (
 	"barnabas/internal/cli/short/broker"
 	"barnabas/internal/cli/short/consume"
 	"barnabas/internal/cli/short/group"
+	"barnabas/internal/cli/short/letters"
 	"barnabas/internal/cli/short/produce"
 	"barnabas/internal/cli/short/schema"
 	"barnabas/internal/cli/short/topic"
@@ -103,6 +104,9 @@ var faultRows = []faultRow{{
 	name: "user delete", line: "user delete NAME --if-exists --yes", before: sharedNode.createUser,
 	state: sharedNode.userState, want: "[]", fails: []string{"DescribeUserSCRAMCredentials 1", "AlterUserSCRAMCredentials 2"},
 }, {
+	name: "dead-letters return", line: "dead-letters return NAME --yes", before: sharedNode.createLetter,
+	state: sharedNode.returnedLetters, want: "v", fails: []string{"CreateTopics 1", "Produce 1", "Produce 2", "EndTxn 1"},
+}, {
 	name: "acl create", line: "acl create NAME --allow read,write --topic input",
 	state: sharedNode.operations, want: "[READ WRITE]", fails: []string{"CreateACLs 1"},
 }, {
@@ -113,7 +117,7 @@ var faultRows = []faultRow{{
 // clusterCommands has the short commands but profile, which changes only local files.
 func clusterCommands() short.Command {
 	return short.Command{Commands: []short.Command{
-		topic.Command(), consume.Command(), produce.Command(), group.Command(), schema.Command(), user.Command(), acl.Command(), broker.Command()}}
+		topic.Command(), consume.Command(), produce.Command(), group.Command(), letters.Command(), schema.Command(), user.Command(), acl.Command(), broker.Command()}}
 }
 
 func TestAFailedRequestIsReportedOrRepeated(t *testing.T) {
@@ -140,7 +144,7 @@ func TestAFailedRequestIsReportedOrRepeated(t *testing.T) {
 		}
 	}
 	requestfault.RequireRows(t, rows, commands,
-		"topic list", "topic describe", "group list", "group describe", "schema list", "schema get", "schema check", "user list", "acl list", "broker list")
+		"topic list", "topic describe", "group list", "dead-letters list", "group describe", "schema list", "schema get", "schema check", "user list", "acl list", "broker list")
 	requestfault.Check(t, rows)
 }
 

@@ -14,11 +14,6 @@ import (
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/profile"
 	"barnabas/internal/cli/short"
-	"barnabas/internal/cli/short/acl"
-	"barnabas/internal/cli/short/broker"
-	"barnabas/internal/cli/short/group"
-	"barnabas/internal/cli/short/topic"
-	"barnabas/internal/cli/short/user"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/cli/tooltest/groupscript"
 	"barnabas/internal/config"
@@ -104,7 +99,7 @@ func (s session) piping(input string) session {
 // call splits a line at spaces. It returns standard output and then standard error.
 func (s session) call(line string) (output string, exit int) {
 	words := strings.Fields(line)
-	command, _ := short.Command{Commands: []short.Command{topic.Command(), group.Command(), user.Command(), acl.Command(), broker.Command()}}.Find(words[0])
+	command, _ := clusterCommands().Find(words[0])
 	var stdout, stderr bytes.Buffer
 	exit = s.run(command, slices.Concat(words[1:], []string{"-b", s.address}, s.login),
 		tool.IO{Context: s.t.Context(), Stdin: strings.NewReader(s.input), Stdout: &stdout, Stderr: &stderr})
