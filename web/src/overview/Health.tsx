@@ -35,11 +35,13 @@ export function Presence({ broker, health }: { broker: Broker; health: UseQueryR
 function Verdict({ query }: { query: UseQueryResult<Health> }) {
   const health = known(query);
   if (query.error) return <Stat label="Health" value="Unknown" tone="warn" />;
-  if (!health?.report || (health.examining && health.report.verdict === 'partlyChecked')) return <Stat label="Health" value="Checking" />;
+  if (!health?.report) return <Stat label="Health" value="Checking" />;
   const { verdict, conditions } = health.report;
-  const [label, tone] = VERDICTS[verdict];
+  // A problem counts as soon as it is found, and the absence of problems only after the last check.
+  const undecided = health.examining && (verdict === 'healthy' || verdict === 'partlyChecked');
+  const [label, tone] = undecided ? ['Checking', undefined] : VERDICTS[verdict];
   const moving = conditions?.moving ? `${plural(conditions.moving, 'partition is', 'partitions are')} being moved` : undefined;
-  return <Stat label="Health" value={label} tone={tone} hint={moving ?? (verdict === 'partlyChecked' && 'Some checks could not run')} />;
+  return <Stat label="Health" value={label} tone={tone} hint={moving ?? (label === 'Partial' && 'Some checks could not run')} />;
 }
 
 export function Summary({ health, cluster, quorum }: { health: UseQueryResult<Health>; cluster?: Cluster; quorum?: Quorum }) {
@@ -118,7 +120,7 @@ function Findings({ report, examining }: { report: Report; examining: boolean })
         {notices(problems)}
       </div>
       {examining && <p className="muted">More checks are running…</p>}
-      {report.verdict === 'healthy' && <p>No problems found.</p>}
+      {report.verdict === 'healthy' && !examining && <p>No problems found.</p>}
       {report.verdict === 'partlyChecked' && !examining && <p>No problems found, but not everything was checked.</p>}
       {folded.map(
         ([title, findings]) =>

@@ -22,6 +22,8 @@ const (
 	forgetAfter = 20 * time.Second
 	// firstWait is how long a request waits for a session's first examination, before it returns a part.
 	firstWait = 2 * time.Second
+	// overdueAfter is how long a check may run before its earlier result no longer vouches for the present.
+	overdueAfter = 3 * time.Second
 	// checkTimeout bounds each request of an examination.
 	checkTimeout = 5 * time.Second
 )
@@ -30,7 +32,7 @@ const (
 type health struct {
 	// Report is null until the first check has run.
 	Report *doctor.Report `json:"report"`
-	// Examining is set while some checks have no result yet.
+	// Examining is set while some checks have no result yet, or one is overdue.
 	Examining bool `json:"examining"`
 	// AgeMs is the time since the examination with the oldest of the results began.
 	AgeMs int64 `json:"ageMs"`
@@ -47,6 +49,7 @@ type examiner struct {
 	failure  error          // of the last examination
 	shown    *doctor.Report // replaced, never changed
 	since    time.Time      // when the examination with the oldest results in shown began
+	advanced time.Time      // when the running examination began, or last had a result
 	ended    time.Time      // of the last examination
 	fullFrom time.Time      // when the next full examination is due
 }
@@ -92,7 +95,8 @@ func (x *examiner) read(ctx context.Context, spawn func(func(context.Context)) e
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	return health{Report: x.shown, Examining: x.shown == nil || !x.shown.Finished(), AgeMs: time.Since(x.since).Milliseconds()}, x.failure
+	overdue := x.running != nil && time.Since(x.advanced) > overdueAfter
+	return health{Report: x.shown, Examining: x.shown == nil || !x.shown.Finished() || overdue, AgeMs: time.Since(x.since).Milliseconds()}, x.failure
 }
 
 // startIfDue returns the end of the running examination if there is no result to show yet.
@@ -110,6 +114,7 @@ func (x *examiner) startIfDue(spawn func(func(context.Context)) error, examine e
 			return nil, err
 		}
 		x.running = make(chan struct{})
+		x.advanced = time.Now()
 		x.failure = nil
 	}
 	if x.shown == nil {
@@ -144,6 +149,7 @@ func (x *examiner) show(part *doctor.Report) {
 		part = part.FilledFrom(x.shown)
 	}
 	x.shown = part
+	x.advanced = time.Now()
 }
 
 // finish ends an examination. A panic becomes an error, as the HTTP server makes it for a handler.

@@ -98,6 +98,14 @@ func TestAnOldReportIsNotShownWhileASlowExaminationRuns(t *testing.T) {
 		if h := d.request(t); h.Report == nil || h.Examining || h.AgeMs != 12_000 {
 			t.Errorf("after the first examination: %+v", h)
 		}
+		time.Sleep(examinationPause)
+		if h := d.request(t); h.Report == nil || h.Examining {
+			t.Errorf("at the start of the second: %+v", h)
+		}
+		time.Sleep(overdueAfter + time.Second)
+		if h := d.request(t); h.Report == nil || !h.Examining {
+			t.Errorf("while the second hangs: %+v", h)
+		}
 		time.Sleep(time.Hour)
 		if h := d.request(t); h.Report != nil || !h.Examining {
 			t.Errorf("after an hour: %+v", h)
