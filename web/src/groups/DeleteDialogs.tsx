@@ -1,5 +1,5 @@
 import { useState } from 'react';
-import { api, Confirm, navigate, Notice, plural, SelectField } from '../ui';
+import { api, Confirm, navigate, plural, SelectField } from '../ui';
 import { type Group, hasMembers, isShare, useSettled } from './model';
 
 interface Props {
@@ -23,11 +23,7 @@ export function DeleteGroupDialog({ group, onClose }: Props) {
         navigate('/groups');
       }}
     >
-      {hasMembers(seen) && (
-        <Notice tone="warn" title={`The group has ${plural(seen.members.length, 'member')}`}>
-          Stop its consumers first.
-        </Notice>
-      )}
+      {hasMembers(seen) && <strong>The group has {plural(seen.members.length, 'member')}. Stop its consumers first. </strong>}
       {isShare(group)
         ? 'The group’s start offsets, acknowledgements and delivery counts are deleted. A consumer that uses this id again starts where the group’s share.auto.offset.reset says.'
         : 'The group’s committed offsets are deleted. A consumer that uses this id again starts where its auto.offset.reset says.'}

@@ -1,5 +1,5 @@
 // Each dialog gets the state that the page showed when it was opened.
-import { api, Confirm, formatBytes, FormDialog, Notice, plural } from '../ui';
+import { api, formatBytes, FormDialog, Notice, plural } from '../ui';
 import { nameOf, type Running, type Status } from './model';
 
 interface Props {
@@ -10,12 +10,13 @@ interface Props {
 export function CancelDialog({ move, onClose }: { move: Running; onClose: () => void }) {
   const { topic, partition, basis, afterCancel } = move;
   return (
-    <Confirm
+    <FormDialog
+      danger
       title={`Cancel the reassignment of ${nameOf(move)}`}
-      confirm="Stop moving"
+      submit="Stop moving"
       done="The reassignment was cancelled."
       onClose={onClose}
-      onConfirm={() => api('POST', '/api/reassignments/cancel', { body: { topic, partition }, basis })}
+      onSubmit={() => api('POST', '/api/reassignments/cancel', { body: { topic, partition }, basis })}
     >
       <p>
         The partition returns to the replicas <strong>{afterCancel.join(', ')}</strong>, and the data copied for it is deleted.
@@ -25,17 +26,18 @@ export function CancelDialog({ move, onClose }: { move: Running; onClose: () => 
           Kafka does not keep the previous order of the replicas, so the leader may change. To change the order, plan a reassignment.
         </Notice>
       )}
-    </Confirm>
+    </FormDialog>
   );
 }
 
 export const CancelAllDialog = ({ seen, onClose }: Props) => (
-  <Confirm
+  <FormDialog
+    danger
     title="Cancel all reassignments"
-    confirm="Stop moving"
+    submit="Stop moving"
     done="The reassignments were cancelled."
     onClose={onClose}
-    onConfirm={() => api('POST', '/api/reassignments/cancel', { body: { all: true, seen: seen.moves }, basis: seen.bases.cancelAll })}
+    onSubmit={() => api('POST', '/api/reassignments/cancel', { body: { all: true, seen: seen.moves }, basis: seen.bases.cancelAll })}
   >
     <p>
       This cancels {plural(seen.total, 'move')}, including those that other tools have started. A partition that is still moving returns to
@@ -46,7 +48,7 @@ export const CancelAllDialog = ({ seen, onClose }: Props) => (
         Kafka does not keep the previous order of the replicas, and the first one is the preferred leader.
       </Notice>
     )}
-  </Confirm>
+  </FormDialog>
 );
 
 export const ReleaseDialog = ({ seen, onClose }: Props) => (
