@@ -54,8 +54,8 @@ func (r *Request) ReadBody() ([]byte, error) { return r.ReadBodyInto(nil) }
 // ReadBodyInto is ReadBody that uses the memory of buffer if the announced body fits into it.
 func (r *Request) ReadBodyInto(buffer []byte) ([]byte, error) {
 	limit := r.MaxBodyBytes()
-	if encoding := r.Header.Get("Content-Encoding"); encoding != "" && encoding != "identity" {
-		return nil, Errorf(415, "Compressed request bodies are not supported.")
+	if err := r.checkEncoding(); err != nil {
+		return nil, err
 	}
 	expected := limit
 	if r.ContentLength >= 0 {
@@ -82,14 +82,27 @@ func (r *Request) ReadBodyInto(buffer []byte) ([]byte, error) {
 		switch {
 		case errors.Is(err, io.EOF) && int64(len(body)) <= limit:
 			return body, nil
-		case errors.Is(err, os.ErrDeadlineExceeded):
-			return nil, Errorf(408, "The request did not arrive within client.timeout.ms.")
 		case err != nil && !errors.Is(err, io.EOF):
-			return nil, Errorf(400, "The request body is incomplete.")
+			return nil, bodyError(err)
 		}
 	}
 	r.writer.Header().Set("Connection", "close")
 	return nil, Errorf(413, "The request body is larger than %d bytes (max.request.body.bytes).", limit)
+}
+
+func (r *Request) checkEncoding() error {
+	if encoding := r.Header.Get("Content-Encoding"); encoding != "" && encoding != "identity" {
+		return Errorf(415, "Compressed request bodies are not supported.")
+	}
+	return nil
+}
+
+// bodyError returns the response to a failed read of a body.
+func bodyError(err error) error {
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return Errorf(408, "The request did not arrive within client.timeout.ms.")
+	}
+	return Errorf(400, "The request body is incomplete.")
 }
 
 // ReadJSON decodes the body into v. An empty body is a 422, and a malformed one a 400.

@@ -32,6 +32,8 @@
 //	browser.go      Host and Origin checks, CORS
 //	request.go      query parameters and media types
 //	body.go         request bodies
+//	held_body.go    a body that may turn out to be a stream
+//	direct_writer.go  a stream's response that net/http would block
 //	response.go     responses, errors and streams
 //	gather.go       one write for a response of medium size
 //	observe.go      metrics and the access log

@@ -64,7 +64,7 @@ func (c *gatherConn) gather(write func()) {
 
 type gatherKey struct{}
 
-// withGatherConn is the http.Server's ConnContext hook.
+// withGatherConn adds the socket of a connection to its context.
 func withGatherConn(ctx context.Context, c net.Conn) context.Context {
 	if secure, ok := c.(*tls.Conn); ok {
 		c = secure.NetConn()

@@ -34,6 +34,8 @@ type Request struct {
 	written int
 	failure int // the code of the handler's error, also if the response had begun
 	details map[string]any
+
+	continued bool // whether sendContinue has sent the status 100
 }
 
 // Author is the user of a request.

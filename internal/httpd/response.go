@@ -168,9 +168,7 @@ func (r *Request) Stream(contentType string) (Stream, error) {
 		return Stream{}, err
 	}
 	if r.ContentLength != 0 {
-		if strings.EqualFold(r.Header.Get("Expect"), "100-continue") {
-			r.writer.WriteHeader(http.StatusContinue)
-		}
+		r.sendContinue()
 		// The connection is not reused, because the handler may leave a part of the body unread.
 		r.writer.Header().Set("Connection", "close")
 	}
@@ -178,6 +176,14 @@ func (r *Request) Stream(contentType string) (Stream, error) {
 	r.writeHeader(http.StatusOK, contentType)
 	s := Stream{r}
 	return s, s.Flush()
+}
+
+// sendContinue sends the status 100 once, if the client waits for it.
+func (r *Request) sendContinue() {
+	if !r.continued && strings.EqualFold(r.Header.Get("Expect"), "100-continue") {
+		r.writer.WriteHeader(http.StatusContinue)
+		r.continued = true
+	}
 }
 
 // Read reads the request's body. It waits for at most Config.IdleTimeout.

@@ -77,7 +77,7 @@ func (s *Sockets) Serve(handler http.HandlerFunc) {
 		WriteTimeout: s.Limits.WriteTimeout, IdleTimeout: s.Limits.IdleTimeout,
 		MaxHeaderBytes: s.Limits.MaxHeaderBytes,
 		ConnState:      newConnections(s.Limits).track,
-		ConnContext:    withGatherConn,
+		ConnContext:    withConn,
 		ErrorLog:       slog.NewLogLogger(s.Log.Handler(), slog.LevelDebug),
 	}
 	stop := make(chan struct{})

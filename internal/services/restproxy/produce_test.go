@@ -104,8 +104,12 @@ func sendV3Whole(r rig, records []client.ProducerRecord) (int, []report) {
 	return postV3(r, v3Body(r, records))
 }
 
-func sendV3Stream(r rig, records []client.ProducerRecord) (int, []report) {
+func sendV3Chunked(r rig, records []client.ProducerRecord) (int, []report) {
 	return postV3(r, io.MultiReader(v3Body(r, records))) // which hides the length
+}
+
+func sendV3Stream(r rig, records []client.ProducerRecord) (int, []report) {
+	return postV3(r, asStream(v3Body(r, records)))
 }
 
 func v3Body(r rig, records []client.ProducerRecord) *strings.Reader {
@@ -155,10 +159,10 @@ func randomRecords(random *rand.Rand, n int) []client.ProducerRecord {
 
 func TestRecordsAreStoredWholeInOrderAndAsReported(t *testing.T) {
 	t.Parallel()
-	r := startRig(t, fmt.Sprint("producer.max.request.size=", maxRecordBytes))
+	r := startRig(t, fmt.Sprint("max.request.body.bytes=", streamPadding), fmt.Sprint("producer.max.request.size=", maxRecordBytes))
 	random := rand.New(rand.NewPCG(1, 2))
 	var want [3][]client.ProducerRecord
-	for route, send := range []sender{sendV3Stream, sendV2, sendV2ToPartition, sendV3Batch, sendV3Whole} {
+	for route, send := range []sender{sendV3Stream, sendV2, sendV2ToPartition, sendV3Batch, sendV3Whole, sendV3Chunked} {
 		for round, n := range []int{30, 30, 7, 20, 3, 3} {
 			records := randomRecords(random, n)
 			if round%2 == 1 {
@@ -235,12 +239,12 @@ func TestVersion2StoresEachShapeOfHeaders(t *testing.T) {
 
 func TestAStreamWritesNoRecordThatItCannotReadWhole(t *testing.T) {
 	t.Parallel()
-	r := startRig(t)
+	r := startRig(t, smallBodies)
 	for _, bad := range []string{
 		`{"value":{"type":"STRING","data":"cut off`, `{"value":nonsense}`, `[]`, `{"timestamp":"noon"}`, `{"headers":[{"value":"YQ=="}]}`,
 		`{"partition_id":4294967296}`, `{"key":{"type":"BINARY","data":"?"}}`, `{"value":{"type":"STRING","data":1}}`,
 	} {
-		response, err := open("POST", r.url+r.v3+"/topics/t/records", "-", io.MultiReader(strings.NewReader(`{"partition_id":0}`+bad)))
+		response, err := open("POST", r.url+r.v3+"/topics/t/records", "-", asStream(strings.NewReader(`{"partition_id":0}`+bad)))
 		check(t, err)
 		body, err := io.ReadAll(response.Body)
 		check(t, err)

@@ -111,12 +111,16 @@ func TestABodyWithMoreRecordsThanABatchIsAStream(t *testing.T) {
 	t.Parallel()
 	r := startRig(t)
 	for records, want := range map[int]int{10_000: 404, 10_001: 200} {
-		status, response := call("POST", r.url+r.v3+"/topics/t/records", "-", `{"partition_id":-1}`+strings.Repeat("{}", records-1))
+		body := `{"partition_id":-1}` + strings.Repeat("{}", records-1)
+		if status, reports := postV3(r, chunked(body)); status != want || len(reports) != records {
+			t.Errorf("%d chunked records: got %d and %d reports", records, status, len(reports))
+		}
+		status, response := call("POST", r.url+r.v3+"/topics/t/records", "-", body)
 		if status != want || strings.Count(response, "\r\n") != records {
 			t.Errorf("%d records: got %d %.200s", records, status, response)
 		}
 	}
-	if logs := r.stored(); len(logs[0])+len(logs[1])+len(logs[2]) != 10_000 {
+	if logs := r.stored(); len(logs[0])+len(logs[1])+len(logs[2]) != 2*10_000 {
 		t.Errorf("the partitions have %d, %d and %d records", len(logs[0]), len(logs[1]), len(logs[2]))
 	}
 }

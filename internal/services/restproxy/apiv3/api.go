@@ -13,6 +13,7 @@
 //	lags.go        consumer lag
 //	record.go      one record of a produce request
 //	produce.go     streaming and batch produce
+//	whole.go       produce requests that are not streams
 //	examples.go    the examples of the OpenAPI document
 package apiv3
 

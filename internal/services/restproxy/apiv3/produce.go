@@ -2,7 +2,6 @@ package apiv3
 
 import (
 	"bufio"
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -180,16 +179,14 @@ func (c call) encodeText(encoder *backend.Encoder, text []byte, err error) *deli
 	return d
 }
 
-// produceStream reads records and writes their reports at the same time, in the same order. body is nil unless
-// it has been read already.
-func (c call) produceStream(body []byte) error {
-	stream, err := c.Stream(contentType)
+// produceStream reads records and writes their reports at the same time, in the same order.
+func (c call) produceStream(body *httpd.HeldBody) error {
+	if c.Stopping().Err() != nil { // the stream would have status 200 and no report
+		return httpd.Errorf(503, "The proxy is stopping, and has written no record of this request.")
+	}
+	stream, err := body.Stream(contentType)
 	if err != nil {
 		return err
-	}
-	var in io.Reader = stream
-	if body != nil {
-		in = bytes.NewReader(body)
 	}
 	// The request's own context also ends when a read times out, and reports are still due then.
 	ctx, cancel := context.WithCancel(context.WithoutCancel(c.Context()))
@@ -208,7 +205,7 @@ func (c call) produceStream(body []byte) error {
 	defer reporting.Wait()
 	defer close(deliveries)
 	var encoder backend.Encoder
-	records := &splitter{request: c.Request, in: bufio.NewReader(in)}
+	records := &splitter{request: c.Request, in: bufio.NewReader(body)}
 	for more := true; more && c.Stopping().Err() == nil; {
 		text, err := records.next()
 		err = cmp.Or(backend.Revocation(c.Context()), err)

@@ -6,10 +6,14 @@ import (
 	"context"
 	"errors"
 	"io"
+	"time"
 
 	"barnabas/internal/httpd"
 	"barnabas/internal/services/restproxy/backend"
 )
+
+// streamWait is how long a body without an announced length may take to end before it counts as a stream.
+const streamWait = time.Second
 
 // deliver writes the records of a request that has arrived whole, or none if one has an error. It returns their
 // reports, and sets the response's status if one has failed.
@@ -46,21 +50,24 @@ func (c call) deliver(deliveries []*delivery) ([]produceReport, error) {
 	return reports, nil
 }
 
-// produceRecords treats a body as a stream only if it cannot be held whole: its length is not announced, or is above
-// the limit of a body, or it has more records than a batch. A stream's status is sent before its records are read.
+// produceRecords treats a body as a stream only if it cannot be held whole: it has no announced length and does not
+// end within streamWait, or is above the limit of a body, or has more records than a batch. A stream's status is sent
+// before its records are checked.
 func (c call) produceRecords() (any, error) {
 	if _, err := c.Target(c.Context(), c.PathValue("topic_name"), 0); err != nil {
 		return nil, err
 	}
-	if c.ContentLength == 0 {
-		return nil, httpd.Errorf(422, "The request needs a JSON body.")
-	}
-	if c.ContentLength < 0 || c.ContentLength > c.MaxBodyBytes() {
-		return nil, c.produceStream(nil)
-	}
-	body, err := c.ReadBody()
+	held, err := c.HoldBody(streamWait)
 	if err != nil {
 		return nil, err
+	}
+	defer held.Close()
+	body, isWhole := held.Whole()
+	if !isWhole {
+		return nil, c.produceStream(held)
+	}
+	if len(body) == 0 {
+		return nil, httpd.Errorf(422, "The request needs a JSON body.")
 	}
 	records := &splitter{request: c.Request, in: bufio.NewReader(bytes.NewReader(body))}
 	var encoder backend.Encoder
@@ -71,7 +78,7 @@ func (c call) produceRecords() (any, error) {
 			break
 		}
 		if len(deliveries) == maxEntries {
-			return nil, c.produceStream(body)
+			return nil, c.produceStream(held)
 		}
 		if err := c.Reserve(recordBytes); err != nil {
 			return nil, err
