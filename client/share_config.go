@@ -17,6 +17,7 @@ import (
 type shareConfig struct {
 	group       string
 	maxRecords  int
+	window      func() int // nil for maxRecords
 	acquireMode int8
 	apiTimeout  time.Duration
 	pollLimit   time.Duration
@@ -98,6 +99,7 @@ func configureShare(properties Properties, options []Option) (shareConfig, *kgo.
 	config.fetching = common.fetching
 	config.batchRead = common.hooks.batchRead
 	config.log = s.Log
+	config.window = s.ShareWindow
 	if s.OnConsumerConn != nil {
 		s.OnConsumerConn(adminconn.NewEngine(engine))
 	}

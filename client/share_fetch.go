@@ -67,7 +67,10 @@ func (s *shareSession) fetchRequestLocked() *kmsg.ShareFetchRequest {
 	request.MinBytes = c.fetching.minBytes
 	request.MaxBytes = c.fetching.maxBytes
 	request.MaxRecords = int32(c.maxRecords)
-	request.BatchSize = int32(c.maxRecords)
+	if c.window != nil {
+		request.MaxRecords = int32(min(c.window(), c.maxRecords))
+	}
+	request.BatchSize = request.MaxRecords
 	request.ShareAcquireMode = c.acquireMode
 	for id, partitions := range partitionsNotIn(s.wanted, s.partitions) {
 		t := kmsg.ShareFetchRequestTopic{TopicID: id}

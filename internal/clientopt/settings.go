@@ -63,6 +63,9 @@ type Settings struct {
 	// invalid again in ever smaller batches, so that only those at fault fail. Without idempotence that can repeat
 	// records, unless max.in.flight.requests.per.connection is 1.
 	IsolateInvalid bool
+	// ShareWindow returns how many records the next fetch of a share consumer may acquire, from 1 to
+	// max.poll.records. It is called from any goroutine, while the consumer is locked.
+	ShareWindow func() int
 	// BeforeWrite is called, from any goroutine, before each write to a broker. An error fails the write.
 	BeforeWrite func() error
 	// Assignors holds a consumer's []client.Assignor, a type that this package cannot name.

@@ -42,7 +42,7 @@ func OpenConsumer(o IO, props map[string]string, more ...client.Option) (*client
 
 // OpenShareConsumer is OpenProducer for a share consumer, which it subscribes to a topic. The tools
 // acknowledge each record themselves, whatever share.acknowledgement.mode says.
-func OpenShareConsumer(o IO, props map[string]string, topic string) (*client.ShareConsumer, error) {
+func OpenShareConsumer(o IO, props map[string]string, topic string, options ...client.Option) (*client.ShareConsumer, error) {
 	delete(props, "key.deserializer")
 	delete(props, "value.deserializer")
 	if strings.EqualFold(props["share.acknowledgement.mode"], "implicit") {
@@ -51,7 +51,7 @@ func OpenShareConsumer(o IO, props map[string]string, topic string) (*client.Sha
 	if err := addFileLogin(props); err != nil {
 		return nil, err
 	}
-	c, err := cloudclient.NewShareConsumer(props, o.ClientLogger())
+	c, err := cloudclient.NewShareConsumer(props, append(options, o.ClientLogger())...)
 	if err != nil {
 		return nil, AsConfigError(err)
 	}

@@ -2,6 +2,7 @@ package console
 
 import (
 	"testing"
+	"time"
 
 	"barnabas/client"
 	"barnabas/internal/cli/tooltest"
@@ -39,6 +40,27 @@ func TestAShareGroupLosesNoRecordToReadersThatLeave(t *testing.T) {
 		stderr, exit := run(t, ShareConsumer, node, "--topic t --group g --max-messages 3 --timeout-ms 20000", "", pipe)
 		if got := printed(); got != want || exit != 0 {
 			t.Fatalf("exit %d, got %q, want %q\n%s", exit, got, want, stderr)
+		}
+	}
+}
+
+func TestTheShareWindowFollowsThePaceOfTheReader(t *testing.T) {
+	var w shareWindow
+	for i, step := range []struct {
+		taken   int
+		elapsed time.Duration
+		size    int
+	}{
+		{taken: 1, size: 2},
+		{taken: 2, size: 4},
+		{taken: 1, size: 4},
+		{taken: 400, size: 500},
+		{taken: 500, elapsed: 10 * time.Second, size: 50},
+		{taken: 2, elapsed: 20 * time.Second, size: 1},
+	} {
+		w.adjust(step.taken, step.elapsed)
+		if w.size() != step.size {
+			t.Errorf("step %d: %d", i, w.size())
 		}
 	}
 }

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"time"
 
 	"barnabas/client"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/pipeout"
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/clientopt"
 	"barnabas/internal/formats/registryclient"
 )
 
@@ -50,6 +52,7 @@ type shareReceiver struct {
 	printer      printer
 	ofPrinted    acknowledgement
 	rejectErrors bool
+	window       shareWindow      // has an effect only in a pipe
 	buffered     []bufferedRecord // one for each of printer.ends
 }
 
@@ -78,16 +81,18 @@ func newShareReceiver(set *options.Set, o tool.IO) (*shareReceiver, error) {
 		return nil, err
 	}
 	wanted := r.limit
+	var settings []client.Option
 	if pipeout.IsPipe(o.Stdout) {
 		r.printer.confirmOutput()
-		wanted = 1 // The reader may leave after any record, or take so long that the locks of the others expire.
+		wanted = min(wanted, defaultMaxPollRecords)
+		settings = append(settings, func(s *clientopt.Settings) { s.ShareWindow = r.window.size })
 	}
 	limitAcquisition(props, wanted)
 	r.printer.format, err = formatterOf(set, o)
 	if err != nil {
 		return nil, err
 	}
-	r.consumer, err = tool.OpenShareConsumer(o, props, set.Get("topic"))
+	r.consumer, err = tool.OpenShareConsumer(o, props, set.Get("topic"), settings...)
 	return r, err
 }
 
@@ -99,12 +104,14 @@ func (r *shareReceiver) run() error {
 		if !ok {
 			return nil
 		}
+		began := time.Now()
 		err := r.print(records[:min(int64(len(records)), r.limit-r.printer.count)])
 		if isOrdinaryEnd(err) {
 			return nil
 		} else if err != nil {
 			return err
 		}
+		r.window.adjust(len(records), time.Since(began))
 	}
 	return nil
 }
