@@ -94,10 +94,13 @@ func TestAKeyWhosePartitionIsInDoubtIsRefused(t *testing.T) {
 
 func TestACopyPutsKeysWhereProducersWillOrStops(t *testing.T) {
 	c := start(t)
-	export := func(name string) string {
+	export := func(name string) (lines string) {
 		c.createTopic(name, 6)
 		c.succeed(produce.Command(), keyedLines(100, "v"), name, "-K", ":", "--partitioner", name)
-		return c.succeed(consume.Command(), "", name, "-o", "json")
+		for partition := range 6 { // in a fixed order, since the first lines decide
+			lines += c.succeed(consume.Command(), "", name, "-o", "json", "-p", fmt.Sprint(partition))
+		}
+		return lines
 	}
 	lines := map[string]string{"java": export("java"), "librdkafka": export("librdkafka")}
 	for i, test := range []struct {
