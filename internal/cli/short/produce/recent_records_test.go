@@ -136,6 +136,7 @@ func TestACopyPutsKeysWhereProducersWillOrStops(t *testing.T) {
 	const stray = `{"key":"user-0","value":"v","partition":0}`
 	c.expectRefusal(stray, "librdkafka -i json", "librdkafka partitioner puts its key in partition 2", "-p keep")
 	c.expectRefusal(`{"key":"user-0","value":"v","partition":8}`, "librdkafka -i json", "but the topic has 6 partitions")
+	c.expectRefusal(`{"key":"user-1","value":"v","partition":2}`+"\n"+stray, "librdkafka -i json", "before line 1, because of line 2")
 	c.expectWarning(lines["librdkafka"]+stray, "librdkafka")
 	c.expectWarning(`{"key":"user-0","value":null,"partition":0}`+"\n"+`{"value":"v","partition":7}`, "librdkafka -i json")
 }
