@@ -218,11 +218,13 @@ func (s *streamSource) open(batch connect.Batch) error {
 	file, info, err := openRegular(s.access, s.path)
 	if errors.Is(err, fs.ErrNotExist) {
 		s.task.WarnOnce("the file does not exist; waiting for it", "file", s.path)
+		s.task.SetNotice("the file " + s.path + " does not exist; waiting for it")
 		return nil
 	}
 	if err != nil {
 		return err
 	}
+	s.task.SetNotice("")
 	s.file = file
 	s.input = file
 	s.pending = nil

@@ -91,6 +91,20 @@ func TestStreamSourceFollowsAndResumesByBytes(t *testing.T) {
 	}
 }
 
+func TestStreamSourceReportsAMissingFileUntilItAppears(t *testing.T) {
+	f := newStream(t)
+	f.start()
+	f.expect(0)
+	if want := "the file " + f.path + " does not exist; waiting for it"; f.Notice() != want {
+		t.Errorf("the notice is %q", f.Notice())
+	}
+	appendFile(t, f.path, "a\n")
+	f.expect(2, "a")
+	if f.Notice() != "" {
+		t.Errorf("the notice %q has stayed", f.Notice())
+	}
+}
+
 func TestStreamSourceSkipsAByteOrderMark(t *testing.T) {
 	t.Parallel()
 	f := newStream(t)
