@@ -50,6 +50,8 @@ test('a topic is created, configured, grown, emptied and deleted', async ({ page
   await page.getByRole('link', { name: 'Partitions' }).click();
   await page.getByRole('button', { name: 'Add partitions' }).click();
   await dialog.getByLabel('New number of partitions').fill('5');
+  await expect(dialog).toContainText('About 80% of the keys will move');
+  await checkScreen(page, 'topic-grow');
   await submit('Add');
   await expect.poll(describe).toContain('PartitionCount: 5');
   await expect(page.getByRole('link', { name: /^Partition \d/ })).toHaveCount(5);
@@ -127,4 +129,63 @@ test('a change to the topic of a service says what it holds', async ({ page }) =
     await expect(dialog).toContainText('_schemas holds all schemas of the schema registry');
     await dialog.getByRole('button', { name: 'Cancel' }).click();
   }
+});
+
+test('a new topic that contradicts itself is refused', async ({ page }) => {
+  const topic = unique('contradictory');
+  const dialog = page.getByRole('dialog');
+  const refuses = async (message: string) => {
+    await dialog.getByRole('button', { name: 'Create' }).click();
+    await expect(dialog.getByRole('alert')).toContainText(message);
+  };
+  await page.goto('/topics');
+  await page.getByRole('button', { name: 'Create topic' }).click();
+  await dialog.getByLabel('Name').fill(topic);
+  await dialog.getByLabel('Retention').selectOption('30 days');
+  await dialog.getByLabel('Other settings').fill('retention.ms=1000');
+  await refuses('sets retention.ms to both 2592000000 and 1000');
+  await dialog.getByLabel('Other settings').fill('cleanup.policy=compact');
+  await refuses('retention.ms has no effect');
+  await dialog.getByLabel('Replication factor').fill('99999');
+  await refuses('99999 is more than the number of brokers');
+  expect(await cli('topics', ['--list'])).not.toContain(topic);
+});
+
+test('a limit of size is a retention, and one on a compacted topic needs consent', async ({ page }) => {
+  const topic = unique('sized');
+  const dialog = page.getByRole('dialog');
+  const retention = page.getByRole('group', { name: 'Retention' });
+  await createTopic(topic, 1, ['--config', 'retention.ms=-1', '--config', 'retention.bytes=1048576']);
+  await page.goto(`/topics/${topic}/configuration`);
+  await expect(retention).toContainText('1 MiB per partition');
+  await cli('configs', ['--alter', '--topic', topic, '--add-config', 'cleanup.policy=compact']);
+  await expect(retention).toContainText('Latest of each key');
+  await page.getByRole('button', { name: 'Edit retention.ms', exact: true }).click();
+  await dialog.getByLabel('Value').fill('1000');
+  await expect(dialog).toContainText('retention.ms has no effect');
+  await expect(dialog.getByRole('button', { name: 'Save' })).toBeDisabled();
+  await dialog.getByRole('checkbox').check();
+  await expect(dialog.getByRole('button', { name: 'Save' })).toBeEnabled();
+});
+
+test('the search of the messages outlasts a change of tab, and a deleted topic has no buttons', async ({ page }) => {
+  const topic = unique('searched');
+  await createTopic(topic, 2);
+  await page.goto(`/topics/${topic}?partition=1`);
+  await page.getByRole('link', { name: 'Configuration' }).click();
+  await page.getByLabel('Search keys').fill('segment');
+  await page.getByRole('link', { name: 'Messages' }).click();
+  await expect(page).toHaveURL(`/topics/${topic}/messages?partition=1`);
+  await cli('topics', ['--delete', '--topic', topic]);
+  await expect(page.getByRole('main').getByRole('button')).toHaveText(['Try again']);
+});
+
+test('a topic whose leaders are not heard from is not healthy', async ({ page }) => {
+  const topic = unique('unheard');
+  await createTopic(topic);
+  await page.goto(`/topics?q=${topic}`);
+  await expect(page.getByRole('row', { name: topic })).toContainText('Healthy');
+  await page.route('**/api/topic-stats?*', (route) => route.abort());
+  await expect(page.getByRole('row', { name: topic })).toContainText('Unknown');
+  await expect(page.getByRole('alert')).toBeVisible();
 });

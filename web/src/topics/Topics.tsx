@@ -7,10 +7,12 @@ import {
   Card,
   Checkbox,
   Empty,
+  ErrorNotice,
   formatBytes,
   formatCount,
   FormDialog,
   href,
+  known,
   Link,
   Loaded,
   navigate,
@@ -50,8 +52,9 @@ export function TopicsPage() {
     { topic: names },
     { every: 3000, keep: true, enabled: names.length > 0 },
   );
-  const statsByName = new Map(Object.entries(stats.data ?? {}));
+  const statsByName = new Map(Object.entries(known(stats) ?? {}));
   const of = (t: Summary) => statsByName.get(t.name);
+  const counted = known(list);
   const create = (
     <Button kind="primary" icon={Plus} writes onClick={() => setCreating(true)}>
       Create topic
@@ -61,9 +64,7 @@ export function TopicsPage() {
     <Page
       title="Topics"
       subtitle={
-        list.data
-          ? `${plural(list.data.total, 'topic')}${list.data.hidden > 0 ? `, and ${formatCount(list.data.hidden)} internal` : ''}`
-          : '\u00a0'
+        counted ? `${plural(counted.total, 'topic')}${counted.hidden > 0 ? `, and ${formatCount(counted.hidden)} internal` : ''}` : '\u00a0'
       }
       actions={create}
     >
@@ -72,6 +73,7 @@ export function TopicsPage() {
         <Checkbox label="Show internal topics" checked={internal === 'true'} onChange={(on) => setInternal(String(on))} />
         <Checkbox label="Only unhealthy" checked={unhealthy === 'true'} onChange={(on) => setUnhealthy(String(on))} />
       </Toolbar>
+      {!list.error && <ErrorNotice error={stats.error} retry={() => void stats.refetch()} />}
       <Loaded query={list}>
         {({ rows, total }) => (
           <Card flush>
@@ -93,7 +95,7 @@ export function TopicsPage() {
                     </>
                   ),
                 },
-                { header: 'Health', cell: (t) => <HealthBadges topic={t} /> },
+                { header: 'Health', cell: (t) => <HealthBadges topic={t} stats={of(t)} /> },
                 { header: 'Cleanup', optional: true, cell: (t) => <span className="nowrap">{of(t)?.cleanupPolicy || UNKNOWN}</span> },
                 { header: 'Retention', optional: true, right: true, cell: (t) => formatRetention(of(t)) },
                 { header: 'Partitions', sortKey: 'partitions', right: true, cell: (t) => formatCount(t.partitions) },
@@ -131,11 +133,21 @@ function parseSettings(text: string) {
     .split('\n')
     .map((line) => line.trim())
     .filter(Boolean);
-  return lines.map((line) => {
+  return lines.map((line): [string, string] => {
     const at = line.indexOf('=');
     if (at < 1) throw new Error(`“${line}” is not of the form key=value.`);
     return [line.slice(0, at).trim(), line.slice(at + 1).trim()];
   });
+}
+
+function mergeSettings(settings: [string, string][]) {
+  const merged = new Map<string, string>();
+  for (const [key, value] of settings) {
+    const earlier = merged.get(key) ?? value;
+    if (earlier !== value) throw new Error(`The form sets ${key} to both ${earlier} and ${value}. Remove one of them.`);
+    merged.set(key, value);
+  }
+  return Object.fromEntries(merged);
 }
 
 function CreateTopic({ onClose }: { onClose: () => void }) {
@@ -148,7 +160,7 @@ function CreateTopic({ onClose }: { onClose: () => void }) {
   const invalid = /[^\w.-]/.test(name);
   async function submit() {
     const chosen = Object.entries({ 'cleanup.policy': policy, 'retention.ms': retention }).filter(([, value]) => value !== '');
-    const configs: unknown = Object.fromEntries([...chosen, ...parseSettings(more)]);
+    const configs = mergeSettings([...chosen, ...parseSettings(more)]);
     await api('POST', '/api/topics', { body: { name, partitions: Number(partitions), replicas: Number(replicas), configs } });
     navigate(href('topics', name));
     toast(`Topic ${name} created`);

@@ -17,11 +17,11 @@ import (
 )
 
 type retention struct {
+	backend.Partial
 	// Rules follow from the topic's configuration, so every Kafka cluster has them.
 	Rules []string `json:"rules"`
-	// Partitions are the reports of Barnabas brokers, and Missing says why some or all are absent.
+	// Partitions are the reports of Barnabas brokers.
 	Partitions []partitionReport `json:"partitions"`
-	Missing    string            `json:"missing"`
 }
 
 type partitionReport struct {
@@ -65,9 +65,10 @@ func explainRetention(r *backend.Request, t kmsg.MetadataResponseTopic) (any, er
 	}
 	result.Rules = retentionRules(values)
 	if errors.Is(err, whyclient.ErrNotBarnabas) {
-		result.Missing = "Only Barnabas brokers report on their segments."
-	} else if err != nil {
-		result.Missing = err.Error()
+		err = errors.New("only Barnabas brokers report on their segments")
+	}
+	if err != nil {
+		result.Lacks("the report of every partition", err)
 	}
 	return result, nil
 }

@@ -5,6 +5,9 @@ package topics
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -15,6 +18,7 @@ import (
 	"barnabas/client"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/adminops"
+	"barnabas/internal/clientkit/doctor"
 	"barnabas/internal/httpd"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/services/console/backend"
@@ -37,7 +41,7 @@ func Routes() []backend.Route {
 		{Method: "POST", Path: "/api/topics", Summary: "Create a topic", Change: "CreateTopic", Body: newTopic{}, Handle: backend.WithBody(create)},
 		{Method: "GET", Path: one, Summary: "A topic's partitions", Response: description{}, Handle: ofTopic(describe)},
 		{Method: "DELETE", Path: one, Summary: "Delete a topic", Change: "DeleteTopic", Handle: ofTopic(remove)},
-		{Method: "GET", Path: one + "/configs", Summary: "A topic's configuration", Response: []backend.Setting{}, Handle: ofTopic(configs)},
+		{Method: "GET", Path: one + "/configs", Summary: "A topic's configuration", Response: []setting{}, Handle: ofTopic(configs)},
 		{Method: "PATCH", Path: one + "/configs", Summary: "Set keys, or with null unset them", Change: "AlterConfigs", Body: map[string]*string{}, Handle: backend.WithBody(configure)},
 		{Method: "POST", Path: one + "/partitions", Summary: "Add partitions", Change: "CreatePartitions", Body: growth{}, Handle: backend.WithBody(grow)},
 		{Method: "DELETE", Path: one + "/records", Summary: "Delete all records", Change: "DeleteRecords", Handle: ofTopic(deleteRecords)},
@@ -57,24 +61,19 @@ func ofTopic(handle func(*backend.Request, kmsg.MetadataResponseTopic) (any, err
 }
 
 type summary struct {
-	Name            string `json:"name"`
-	Internal        bool   `json:"internal"`
-	Holds           string `json:"holds,omitempty"` // the state of a service, as a phrase
-	Partitions      int    `json:"partitions"`
-	Replicas        int    `json:"replicas"`
-	Offline         int    `json:"offline"`
-	UnderReplicated int    `json:"underReplicated"`
+	Name       string `json:"name"`
+	Internal   bool   `json:"internal"`
+	Holds      string `json:"holds,omitempty"` // the state of a service, as a phrase
+	Partitions int    `json:"partitions"`
+	Replicas   int    `json:"replicas"`
+	// Conditions counts the partitions in each condition.
+	Conditions map[doctor.Condition]int `json:"conditions"`
 }
 
-func summarize(t kmsg.MetadataResponseTopic) summary {
-	s := summary{Name: *t.Topic, Internal: adminops.IsInternal(t), Holds: adminops.ServiceState(t), Partitions: len(t.Partitions)}
+func summarize(t kmsg.MetadataResponseTopic, c replication) summary {
+	s := summary{Name: *t.Topic, Internal: adminops.IsInternal(t), Holds: adminops.ServiceState(t), Partitions: len(t.Partitions), Conditions: c.count(t)}
 	for _, p := range t.Partitions {
 		s.Replicas = max(s.Replicas, len(p.Replicas))
-		if p.Leader < 0 {
-			s.Offline++
-		} else if len(p.ISR) < len(p.Replicas) {
-			s.UnderReplicated++
-		}
 	}
 	return s
 }
@@ -85,26 +84,40 @@ type listing struct {
 	Hidden int `json:"hidden"`
 }
 
-// list needs only metadata, unless it sorts by size. The other columns come from listStats.
+// list needs only metadata, unless it sorts by size or a replica is out of sync. The other columns come from listStats.
 func list(r *backend.Request) (any, error) {
 	metadata, err := backend.Metadata(r)
 	if err != nil {
 		return nil, err
 	}
+	filter := strings.ToLower(r.Query("q"))
+	matching := slices.DeleteFunc(slices.Clone(metadata.Topics), func(t kmsg.MetadataResponseTopic) bool {
+		return !strings.Contains(strings.ToLower(*t.Topic), filter)
+	})
+	var partial backend.Partial
+	found := readReplication(r, &partial, matching...)
 	var result listing
 	var rows []summary
-	filter := strings.ToLower(r.Query("q"))
 	unhealthy := r.Flag("unhealthy")
 	internal := r.Flag("internal")
-	for _, t := range metadata.Topics {
-		switch s := summarize(t); {
-		case !strings.Contains(strings.ToLower(s.Name), filter), unhealthy && s.Offline+s.UnderReplicated == 0:
+	for _, t := range matching {
+		switch s := summarize(t, found); {
+		case unhealthy && s.isHealthy():
 		case s.Internal && !internal:
 			result.Hidden++
 		default:
 			rows = append(rows, s)
 		}
 	}
+	if err := sortRows(r, rows, metadata.Topics); err != nil {
+		return nil, err
+	}
+	result.Paged, err = backend.Page(r, rows)
+	result.Partial = partial
+	return result, err
+}
+
+func sortRows(r *backend.Request, rows []summary, all []kmsg.MetadataResponseTopic) error {
 	rank := func(summary) int64 { return 0 }
 	switch r.Query("sort") {
 	case "", "name":
@@ -113,30 +126,30 @@ func list(r *backend.Request) (any, error) {
 	case "replicas":
 		rank = func(s summary) int64 { return int64(s.Replicas) }
 	case "size":
-		sizes, err := backend.Cached(r, "topic sizes", 10*time.Second, func(ctx context.Context) (map[string]int64, error) {
-			return sumByTopic(r.LeaderSizes(ctx, metadata.Topics)), nil
+		ranks, err := backend.Cached(r, "topic sizes", 10*time.Second, func(ctx context.Context) (map[string]int64, error) {
+			return rankBySize(r.LeaderSizes(ctx, all), all), nil
 		})
 		if err != nil {
-			return nil, err
+			return err
 		}
-		rank = func(s summary) int64 { return sizes[s.Name] }
+		rank = func(s summary) int64 { return ranks[s.Name] }
 	default:
-		return nil, httpd.Errorf(400, "sort must be name, partitions, replicas or size.")
+		return httpd.Errorf(400, "sort must be name, partitions, replicas or size.")
 	}
 	sorting.SortFunc(rows, func(a, b summary) int { return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Name, b.Name)) })
 	if r.Flag("desc") {
 		slices.Reverse(rows)
 	}
-	result.Paged, err = backend.Page(r, rows)
-	return result, err
+	return nil
 }
 
-func sumByTopic(values map[client.TopicPartition]int64) map[string]int64 {
-	sums := map[string]int64{}
-	for p, value := range values {
-		sums[p.Topic] += value
+// rankBySize ranks a topic of unknown size as the largest, since it may be.
+func rankBySize(sizes map[client.TopicPartition]int64, topics []kmsg.MetadataResponseTopic) map[string]int64 {
+	ranks := map[string]int64{}
+	for _, t := range topics {
+		ranks[*t.Topic] = *cmp.Or(total(sizes, t), new(int64(math.MaxInt64)))
 	}
-	return sums
+	return ranks
 }
 
 // measures holds what the leaders report. A partition is missing if its leader did not.
@@ -144,6 +157,8 @@ type measures struct {
 	starts, ends, sizes map[client.TopicPartition]int64
 	// records counts the offsets from the start to the end, without those that a restore has left unused.
 	records map[client.TopicPartition]int64
+	// configsErr is why the configuration of a topic is missing.
+	configsErr error
 }
 
 func measure(r *backend.Request, topics ...kmsg.MetadataResponseTopic) (m measures) {
@@ -187,6 +202,8 @@ type stats struct {
 	Bytes         *int64 `json:"bytes"`
 	CleanupPolicy string `json:"cleanupPolicy"`
 	RetentionMs   string `json:"retentionMs"`
+	// RetentionBytes is the limit of each partition.
+	RetentionBytes string `json:"retentionBytes"`
 	// Tiered says that Bytes leaves out the remote segments.
 	Tiered bool `json:"tiered"`
 	// Standby says that the topic follows a backup, and serves no client until it is promoted.
@@ -198,8 +215,9 @@ func collectStats(r *backend.Request, topics ...kmsg.MetadataResponseTopic) (map
 	for i, t := range topics {
 		resources[i] = client.TopicConfigs(*t.Topic)
 	}
-	described, _ := r.Admin.DescribeConfigs(r.Context(), resources...) // a user may lack this permission alone
+	described, err := r.Admin.DescribeConfigs(r.Context(), resources...)
 	m := measure(r, topics...)
+	m.configsErr = err
 	result := map[string]stats{}
 	for i, t := range topics {
 		s := stats{Records: total(m.records, t), Bytes: total(m.sizes, t), Standby: adminops.IsFollowed(described[resources[i]])}
@@ -209,6 +227,8 @@ func collectStats(r *backend.Request, topics ...kmsg.MetadataResponseTopic) (map
 				s.CleanupPolicy = entry.Value
 			case "retention.ms":
 				s.RetentionMs = entry.Value
+			case "retention.bytes":
+				s.RetentionBytes = entry.Value
 			case remoteStorageKey:
 				s.Tiered = entry.Value == "true"
 			}
@@ -232,9 +252,11 @@ func listStats(r *backend.Request) (any, error) {
 }
 
 type description struct {
+	backend.Partial
 	summary
 	stats
-	Rows []partition `json:"rows"`
+	Rows  []partition   `json:"rows"`
+	Basis backend.Basis `json:"basis"`
 }
 
 type partition struct {
@@ -246,28 +268,51 @@ type partition struct {
 	End      *int64  `json:"end"`
 	Records  *int64  `json:"records"`
 	Bytes    *int64  `json:"bytes"`
+
+	Condition doctor.Condition `json:"condition"`
 }
 
 func describe(r *backend.Request, t kmsg.MetadataResponseTopic) (any, error) {
 	name := *t.Topic
 	all, m := collectStats(r, t)
-	d := description{summary: summarize(t), stats: all[name], Rows: []partition{}}
+	d := description{stats: all[name], Rows: []partition{}, Basis: basisOf(t)}
+	found := readReplication(r, &d.Partial, t)
+	d.summary = summarize(t, found)
+	// A user may lack this permission alone, and then always sees these values as unknown.
+	if m.configsErr != nil && !httpd.HasStatus(backend.HTTPError(m.configsErr), 403) {
+		d.Lacks("the configuration", m.configsErr)
+	}
+	if unread := len(t.Partitions) - len(m.records); unread > 0 && !d.Standby {
+		d.Lacks(fmt.Sprintf("the offsets of %d of %d partitions", unread, len(t.Partitions)), errors.New("no leader has reported them"))
+	}
 	for _, p := range t.Partitions {
 		d.Rows = append(d.Rows, partition{
-			ID:       p.Partition,
-			Leader:   p.Leader,
-			Replicas: append([]int32{}, p.Replicas...),
-			InSync:   append([]int32{}, p.ISR...),
-			Start:    lookup(m.starts, name, p.Partition),
-			End:      lookup(m.ends, name, p.Partition),
-			Records:  lookup(m.records, name, p.Partition),
-			Bytes:    lookup(m.sizes, name, p.Partition),
+			ID:        p.Partition,
+			Leader:    p.Leader,
+			Replicas:  append([]int32{}, p.Replicas...),
+			InSync:    append([]int32{}, p.ISR...),
+			Start:     lookup(m.starts, name, p.Partition),
+			End:       lookup(m.ends, name, p.Partition),
+			Records:   lookup(m.records, name, p.Partition),
+			Bytes:     lookup(m.sizes, name, p.Partition),
+			Condition: found.conditionOf(name, p),
 		})
 	}
 	sorting.SortFunc(d.Rows, func(a, b partition) int { return cmp.Compare(a.ID, b.ID) })
 	return d, nil
 }
 
+type setting struct {
+	backend.Setting
+	// Basis is for a change of this key alone.
+	Basis backend.Basis `json:"basis"`
+}
+
 func configs(r *backend.Request, t kmsg.MetadataResponseTopic) (any, error) {
-	return r.Settings(r.Context(), client.TopicConfigs(*t.Topic))
+	settings, err := r.Settings(r.Context(), client.TopicConfigs(*t.Topic))
+	rows := make([]setting, len(settings))
+	for i, s := range settings {
+		rows[i] = setting{Setting: s, Basis: settingsBasis(t, s)}
+	}
+	return rows, err
 }
