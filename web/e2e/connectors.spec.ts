@@ -1,6 +1,9 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { createFileSource, deleteConnectors, worker as callWorker } from './admin';
 import { checkScreen, cli, expect, produce, stack, test, unique } from './harness';
+
+test.afterEach(deleteConnectors);
 
 test('a connector is created from its form, repaired, edited, paused and deleted', async ({ page }) => {
   const [topic, name] = [unique('audit'), unique('<u>archive')];
@@ -31,9 +34,10 @@ test('a connector is created from its form, repaired, edited, paused and deleted
   );
   await page.getByRole('button', { name: 'Create connector' }).click();
   await expect(page.getByRole('group', { name: 'Failure of task 0' })).toContainText(topic);
+  await expect(page.getByRole('group', { name: 'State' })).toContainText('Task failed');
   await checkScreen(page, 'connector-failed');
   await page.goto(`/connectors?q=${encodeURIComponent(name)}`);
-  await expect(page.getByRole('row', { name })).toContainText('1 failed');
+  await expect(page.getByRole('row', { name })).toContainText(/Task failed.*1 failed/);
   await checkScreen(page, 'connectors');
   await page.getByRole('link', { name }).click();
   writeFileSync(offsets, JSON.stringify({ version: 1, partitions: [{ topic, partition: 0, offset: 1 }] }));
@@ -44,14 +48,10 @@ test('a connector is created from its form, repaired, edited, paused and deleted
   await page.getByRole('link', { name: 'Configuration' }).click();
   await expect(key('vault.password')).toHaveAttribute('type', 'password');
   await page.getByRole('searchbox').fill('errors.tolerance');
-  const validated = page.waitForRequest('**/api/connectors/validate?*');
-  await page.clock.install();
   await key('errors.tolerance').fill('al');
-  await page.clock.runFor(1000);
+  await expect(key('errors.tolerance')).toHaveAccessibleDescription(/Invalid value al/);
   await key('errors.tolerance').fill('all');
   await page.getByRole('button', { name: 'Save and restart tasks' }).click();
-  // With a stored secret, the first validation is that of the saved configuration.
-  expect((await validated).postDataJSON()).toMatchObject({ 'errors.tolerance': 'all' });
   await expect(page.getByRole('table', { name: 'Tasks' })).toBeVisible();
   expect(await (await worker('/config')).json()).toMatchObject({ 'errors.tolerance': 'all', 'vault.password': '[hidden]' });
 
@@ -63,4 +63,36 @@ test('a connector is created from its form, repaired, edited, paused and deleted
   await page.keyboard.press('Enter');
   await expect(page).toHaveURL('/connectors');
   expect((await worker('')).status).toBe(404);
+});
+
+test('a source without its file is not green, and a deleted connector has no buttons', async ({ page }) => {
+  const { name, file } = await createFileSource();
+  const state = page.getByRole('group', { name: 'State' });
+  await page.goto(`/connectors/${name}`);
+  await expect(page.getByText(`the file ${file} does not exist`)).toBeVisible();
+  await expect(state).toContainText('Needs attention');
+  await expect(page.getByRole('main').locator('.ok')).toHaveCount(0);
+  await checkScreen(page, 'connector-waiting');
+  writeFileSync(file, '');
+  await expect(state).toContainText('Running');
+  await callWorker('DELETE', `/connectors/${name}`);
+  await expect(page.getByRole('main').getByRole('button')).toHaveText(['Try again']);
+});
+
+test('a form with a stored secret shows a new transform, loads another user’s change, and removes the secret', async ({ page }) => {
+  const { name } = await createFileSource({ 'vault.password': 'hunter22' });
+  await page.goto(`/connectors/${name}/config`);
+  await page.getByRole('searchbox').fill('transforms');
+  await page.getByLabel('transforms', { exact: true }).fill('route');
+  await page.getByLabel('transforms.route.type').fill('org.apache.kafka.connect.transforms.RegexRouter');
+  await expect(page.getByLabel('transforms.route.regex')).toBeVisible();
+
+  await callWorker('PATCH', `/connectors/${name}/config`, { topic: 'other' });
+  await page.getByRole('button', { name: 'Load the current state' }).click();
+  await expect(page.getByLabel('topic *')).toHaveValue('other');
+  await page.getByRole('button', { name: 'Remove the stored vault.password' }).click();
+  await checkScreen(page, 'connector-secret');
+  await page.getByRole('button', { name: 'Save and restart tasks' }).click();
+  await expect(page.getByRole('table', { name: 'Tasks' })).toBeVisible();
+  expect(await callWorker('GET', `/connectors/${name}/config`)).not.toHaveProperty(['vault.password']);
 });

@@ -1,8 +1,9 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query';
-import { Braces, ListChecks } from 'lucide-react';
+import { Braces, ListChecks, Trash2, Undo2 } from 'lucide-react';
 import { useEffect, useState } from 'react';
 import {
   api,
+  ApiError,
   Button,
   Card,
   Checkbox,
@@ -78,8 +79,17 @@ function withOtherKeys(fields: Field[], keys: string[]): Field[] {
   return [...fields, ...keys.filter((key) => !defined.has(key)).map((name) => ({ ...other, name }))];
 }
 
+interface ConnectorFormProps {
+  existing?: string;
+  initial: Config;
+  /** That of initial. */
+  basis?: string;
+  /** Fills the form with the stored configuration. It is given while that differs from initial. */
+  onReload?: () => void;
+}
+
 /** Edits a configuration as a form or as JSON. The worker validates it as the user types. */
-export function ConnectorForm({ existing, initial }: { existing?: string; initial: Config }) {
+export function ConnectorForm({ existing, initial, basis, onReload }: ConnectorFormProps) {
   const [config, setConfig] = useState(initial);
   // The keys that have had a value. Their fields stay visible and show their errors.
   const [used, setUsed] = useState(Object.keys(initial));
@@ -89,8 +99,6 @@ export function ConnectorForm({ existing, initial }: { existing?: string; initia
   const [attempted, setAttempted] = useState(existing !== undefined);
   const [settled, setSettled] = useState(config);
   useEffect(() => {
-    // A plugin may connect in order to validate, and a stored secret must not reach a half-typed host.
-    if (Object.values(config).some((value) => value.includes(HIDDEN))) return;
     const timer = setTimeout(() => setSettled(config), VALIDATION_DELAY_MS);
     return () => clearTimeout(timer);
   }, [config]);
@@ -106,15 +114,18 @@ export function ConnectorForm({ existing, initial }: { existing?: string; initia
   // The fields stay while a validation fails.
   const [form, setForm] = useState<Form>();
   if (validation.data && validation.data !== form) setForm(validation.data);
-  const save = useAction(() => api(existing === undefined ? 'POST' : 'PUT', '/api/connectors', { params, body: config }), {
+  const save = useAction(() => api(existing === undefined ? 'POST' : 'PUT', '/api/connectors', { params, body: config, basis }), {
     done: existing === undefined ? 'The connector was created.' : 'The configuration was saved.',
     onSuccess: () => navigate(href('connectors', existing ?? config.name?.trim() ?? '')),
   });
 
+  // A correction ends a refusal, but neither a request under way nor the doubt about its outcome.
+  const refused = save.error instanceof ApiError && save.error.status === 400;
+  const forgetRefusal = () => refused && save.reset();
   const replace = (next: Config) => {
     setConfig(next);
     setUsed([...new Set([...used, ...Object.keys(next)])]);
-    save.reset();
+    forgetRefusal();
   };
   const set = (key: string, value: string) =>
     replace(Object.fromEntries(Object.entries({ ...config, [key]: value }).filter(([k, v]) => k !== key || v !== '')));
@@ -163,7 +174,7 @@ export function ConnectorForm({ existing, initial }: { existing?: string; initia
               if (typeof parsed === 'string') return;
               setConfig(parsed);
               setUsed(Object.keys(parsed));
-              save.reset();
+              forgetRefusal();
             }}
           />
         </Card>
@@ -179,7 +190,7 @@ export function ConnectorForm({ existing, initial }: { existing?: string; initia
                     field={f}
                     value={config[f.name] ?? ''}
                     errors={errorsOf(f)}
-                    stored={initial[f.name] === HIDDEN && f.name in config}
+                    stored={initial[f.name] === HIDDEN}
                     locked={f.name === 'name' && existing !== undefined}
                     onChange={(value) => set(f.name, value)}
                   />
@@ -195,7 +206,16 @@ export function ConnectorForm({ existing, initial }: { existing?: string; initia
         </Notice>
       )}
       <footer>
-        <ErrorNotice error={validation.error ?? (invalid.length === 0 ? save.error : null)} />
+        <ErrorNotice error={(refused && invalid.length > 0 ? null : save.error) ?? validation.error} />
+        {onReload && !save.isPending && (
+          <Notice
+            tone="warn"
+            title="The stored configuration is no longer the one in this form"
+            action={<Button onClick={onReload}>Load the current state</Button>}
+          >
+            Loading it discards your edits.
+          </Notice>
+        )}
         {invalid.length + form.errors.length > 0 && (
           <Notice
             tone="bad"
@@ -231,7 +251,7 @@ interface KeyFieldProps {
   value: string;
   errors: string[];
   locked: boolean;
-  /** The worker has a secret for this key, which an empty field keeps. */
+  /** The worker has a secret for this key, which an empty field keeps. The value is empty if the user has removed it. */
   stored: boolean;
   onChange: (value: string) => void;
 }
@@ -257,13 +277,20 @@ function KeyField({ field, value, errors, locked, stored, onChange }: KeyFieldPr
   }
   if (stored)
     return (
-      <TextField
-        {...common}
-        type="password"
-        placeholder="Stored secret, unchanged"
-        value={value === HIDDEN ? '' : value}
-        onChange={(text) => onChange(text || HIDDEN)}
-      />
+      <div className="stored-secret">
+        <TextField
+          {...common}
+          type="password"
+          placeholder={value === '' ? 'Removed when you save' : 'Stored secret, unchanged'}
+          value={value === HIDDEN ? '' : value}
+          onChange={(text) => onChange(text || HIDDEN)}
+        />
+        {value === '' ? (
+          <Button icon={Undo2} label={`Keep the stored ${field.name}`} onClick={() => onChange(HIDDEN)} />
+        ) : (
+          <Button icon={Trash2} label={`Remove the stored ${field.name}`} onClick={() => onChange('')} />
+        )}
+      </div>
     );
   if (field.secret) return <TextField {...common} type="password" />;
   // A single line would drop the line breaks of a query or a certificate.

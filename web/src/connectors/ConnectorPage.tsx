@@ -2,7 +2,6 @@ import { Pause, Play, RotateCw, Square, Trash2 } from 'lucide-react';
 import { useState } from 'react';
 import {
   api,
-  Badge,
   Button,
   Card,
   Code,
@@ -10,6 +9,7 @@ import {
   Empty,
   ErrorNotice,
   href,
+  known,
   Link,
   Loaded,
   navigate,
@@ -27,7 +27,18 @@ import {
   useSession,
 } from '../ui';
 import { ConnectorForm } from './ConnectorForm';
-import { capitalized, CLASS_KEY, type Config, isStalled, lossLines, OWNER_KEY, shortClass, State, stateTone } from './model';
+import {
+  capitalized,
+  CLASS_KEY,
+  type Condition,
+  type Config,
+  isStalled,
+  lossLines,
+  OWNER_KEY,
+  problemOf,
+  shortClass,
+  TaskState,
+} from './model';
 
 interface Instance {
   id: number;
@@ -42,6 +53,8 @@ interface Connector {
   tasks: Instance[];
   config: Config;
   topics: string[];
+  condition: Condition;
+  basis: string;
 }
 
 type Act = (action: { action: string; task?: number }) => void;
@@ -51,12 +64,16 @@ const SHOWN_TRACES = 10;
 export function ConnectorPage() {
   const { name = '', tab = 'status' } = useParams();
   const { readOnly } = useSession();
-  const [deleting, setDeleting] = useState(false);
+  const [deleting, setDeleting] = useState<Connector>();
   const query = useGet<Connector>('/api/connectors/describe', { name }, { every: 1000 });
-  const action = useAction((body: Parameters<Act>[0]) => api('POST', '/api/connectors/action', { params: { name }, body }), {
-    done: 'The workers have accepted the request.',
-  });
-  const state = query.data?.connector.state;
+  const current = known(query);
+  const action = useAction(
+    (body: Parameters<Act>[0]) => api('POST', '/api/connectors/action', { params: { name }, body, basis: query.data?.basis }),
+    {
+      done: 'The workers have accepted the request.',
+    },
+  );
+  const state = current?.connector.state;
   const halted = state === 'PAUSED' || state === 'STOPPED';
   return (
     <Page
@@ -74,7 +91,7 @@ export function ConnectorPage() {
             <Button icon={RotateCw} writes onClick={() => action.mutate({ action: 'restart' })}>
               Restart
             </Button>
-            <Button icon={Trash2} kind="ghost" writes onClick={() => setDeleting(true)}>
+            <Button icon={Trash2} kind="ghost" writes onClick={() => setDeleting(current)}>
               Delete connector
             </Button>
           </>
@@ -86,7 +103,7 @@ export function ConnectorPage() {
         {(c) => (
           <>
             <Stats>
-              <Stat label="State" value={capitalized(c.connector.state)} tone={stateTone(c.connector.state)} />
+              <Stat label="State" value={c.condition.label} tone={current && c.condition.tone} />
               <Stat
                 label="Running tasks"
                 value={`${c.tasks.filter((t) => t.state === 'RUNNING').length} of ${c.tasks.length}`}
@@ -110,7 +127,7 @@ export function ConnectorPage() {
                 {JSON.stringify(c.config)}
               </Code>
             ) : (
-              <ConnectorForm existing={name} initial={c.config} />
+              <ConnectorEditor name={name} latest={c} />
             )}
           </>
         )}
@@ -121,9 +138,9 @@ export function ConnectorPage() {
           confirm="Delete"
           typed={name}
           done="The connector was deleted."
-          onClose={() => setDeleting(false)}
+          onClose={() => setDeleting(undefined)}
           onConfirm={async () => {
-            await api('DELETE', '/api/connectors', { params: { name } });
+            await api('DELETE', '/api/connectors', { params: { name }, basis: deleting.basis });
             navigate('/connectors');
           }}
         >
@@ -135,6 +152,20 @@ export function ConnectorPage() {
   );
 }
 
+/** The form keeps the configuration with which it was filled, whatever later polls bring. */
+function ConnectorEditor({ name, latest }: { name: string; latest: Connector }) {
+  const [seen, setSeen] = useState(latest);
+  return (
+    <ConnectorForm
+      key={seen.basis}
+      existing={name}
+      initial={seen.config}
+      basis={seen.basis}
+      onReload={latest.basis === seen.basis ? undefined : () => setSeen(latest)}
+    />
+  );
+}
+
 function Status({ connector: c, act }: { connector: Connector; act: Act }) {
   const instances = [{ ...c.connector, label: 'the connector' }, ...c.tasks.map((t) => ({ ...t, label: `task ${t.id}` }))];
   const failures = instances.filter((i) => i.state === 'FAILED');
@@ -142,6 +173,7 @@ function Status({ connector: c, act }: { connector: Connector; act: Act }) {
   // Barnabas's worker restarts a task by itself after a failure that may pass, and reports its cause.
   const retrying = instances.filter((i) => i.state === 'RESTARTING' && i.trace !== '' && !isStalled(i));
   const waiting = instances.filter((i) => i.state === 'RUNNING' && i.trace.startsWith('retrying: '));
+  const reporting = instances.filter((i) => problemOf(i) !== '' && ![...failures, ...stalled, ...retrying, ...waiting].includes(i));
   const losses = instances.flatMap((i) => lossLines(i).map((line) => `${i.label} ${line}`));
   return (
     <>
@@ -170,6 +202,17 @@ function Status({ connector: c, act }: { connector: Connector; act: Act }) {
           The failure may pass by itself. If it does not, remove the cause or correct the configuration.
         </Notice>
       )}
+      {reporting.slice(0, SHOWN_TRACES).map((i) => (
+        <Notice key={i.label} tone="warn" title={`${capitalized(i.label)} reports a problem`}>
+          {problemOf(i)}
+        </Notice>
+      ))}
+      {c.connector.state === 'RUNNING' && c.tasks.length === 0 && (
+        <Notice tone="warn" title="The connector has no tasks, so it copies nothing">
+          It is still starting, or has found nothing to copy. If this lasts, check the tables, topics or files that its configuration
+          selects.
+        </Notice>
+      )}
       {losses.length > 0 && (
         <Card title="Records that were not delivered as they were">
           <Code label="Skipped, dropped and altered records">{losses.join('\n')}</Code>
@@ -195,11 +238,7 @@ function Status({ connector: c, act }: { connector: Connector; act: Act }) {
             {
               header: 'State',
               sort: (t) => t.state,
-              cell: (t) => (
-                <>
-                  <State state={t.state} /> {isStalled(t) && <Badge tone="bad">Stalled</Badge>}
-                </>
-              ),
+              cell: (t) => <TaskState task={t} />,
             },
             { header: 'Worker', sort: (t) => t.worker_id, cell: (t) => t.worker_id },
             {

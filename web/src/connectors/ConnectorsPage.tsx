@@ -6,6 +6,7 @@ import {
   Empty,
   formatCount,
   href,
+  known,
   Link,
   Loaded,
   navigate,
@@ -22,14 +23,14 @@ import {
   useSession,
 } from '../ui';
 import { ConnectorForm } from './ConnectorForm';
-import { capitalized, CLASS_KEY, shortClass, State } from './model';
+import { capitalized, CLASS_KEY, type Condition, shortClass } from './model';
 
 interface Row {
   name: string;
   type: string;
   class: string;
   owner: string;
-  state: string;
+  condition: Condition;
   tasks: number;
   running: number;
   restarting: number;
@@ -76,7 +77,7 @@ function Connectors() {
   const [q, setQ] = useSearch('q');
   const paging = usePaging();
   const query = useGet<List>('/api/connectors', { ...paging.params, q }, { every: 3000, keep: true });
-  const all = query.data;
+  const all = known(query);
   return (
     <Page
       title="Connectors"
@@ -109,7 +110,7 @@ function Connectors() {
             columns={[
               { header: 'Connector', cell: (c) => <Link to={href('connectors', c.name)}>{c.name}</Link> },
               ...(list.rows.some((c) => c.owner) ? [{ header: 'Owner', cell: (c: Row) => c.owner || 'Administrators' }] : []),
-              { header: 'State', cell: (c) => <State state={c.state} /> },
+              { header: 'State', cell: (c) => <Badge tone={c.condition.tone}>{c.condition.label}</Badge> },
               { header: 'Type', cell: (c) => capitalized(c.type) },
               { header: 'Class', cell: (c) => <span title={c.class}>{shortClass(c.class)}</span> },
               {

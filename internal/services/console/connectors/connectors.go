@@ -44,7 +44,7 @@ func Routes() []backend.Route {
 			Params: []httpd.Param{name}},
 		{Method: "GET", Path: "/api/connectors/plugins", Summary: "List connector classes", Response: []Plugin{}, Handle: listPlugins},
 		// Validation is not Safe: a connector may validate by connecting to the systems that its
-		// configuration names, with the stored secrets.
+		// configuration names.
 		{Method: "POST", Path: "/api/connectors/validate", Summary: "Describe the keys of a configuration, with their errors", Change: "ValidateConnector", Body: Config{}, Response: Form{}, Handle: validate,
 			Params: []httpd.Param{{Name: "name", Type: "string", Description: "The existing connector that has the configuration."}}},
 	}
@@ -109,6 +109,8 @@ type Row struct {
 	// Skipping counts the tasks that have skipped or dropped records, and Altering those that have altered some.
 	Skipping int `json:"skipping"`
 	Altering int `json:"altering"`
+
+	Condition Condition `json:"condition"`
 }
 
 // List is a page of connectors, with figures of all.
@@ -148,6 +150,7 @@ func list(r *backend.Request) (any, error) {
 		c := all[name]
 		row := Row{Name: name, Type: cmp.Or(c.Status.Type, c.Info.Type), Class: c.Info.Config[classKey], State: cmp.Or(c.Status.Connector.State, "UNASSIGNED"), Tasks: len(c.Status.Tasks)}
 		row.Owner = c.Info.Config[ownerKey]
+		row.Condition = c.Status.condition()
 		for _, task := range c.Status.Tasks {
 			switch task.State {
 			case "RUNNING":
@@ -157,7 +160,7 @@ func list(r *backend.Request) (any, error) {
 			case "FAILED":
 				row.Failed++
 			}
-			if strings.HasPrefix(task.Trace, stalledPrefix) {
+			if task.isStalled() {
 				row.Stalled++
 			}
 			if hasLine(task.Trace, "skipped: ") || hasLine(task.Trace, "dropped: ") || hasLine(task.Trace, "gap: ") {
@@ -190,6 +193,21 @@ type Connector struct {
 	Tasks     []Instance `json:"tasks"`
 	Config    Config     `json:"config"`
 	Topics    []string   `json:"topics"`
+	Condition Condition  `json:"condition"`
+	// Basis is that of Config. It leaves out the secrets, which could be guessed from their digest.
+	Basis backend.Basis `json:"basis"`
+}
+
+// requireConfig refuses a change unless the connector has the configuration that the user saw.
+func requireConfig(r *backend.Request, path string) error {
+	return r.RequireRead("The configuration of "+r.Query("name"), func() (backend.Basis, error) {
+		var stored info
+		if err := call(r, "GET", path, nil, &stored); err != nil {
+			return "", err
+		}
+		secrets, err := secretsOf(r, stored.Config)
+		return backend.BasisOf(secrets.mask(stored.Config)), err
+	})
 }
 
 func describe(r *backend.Request, path string) (any, error) {
@@ -213,6 +231,8 @@ func describe(r *backend.Request, path string) (any, error) {
 	}
 	c := Connector{Type: stored.Type, Connector: s.Connector, Tasks: append([]Instance{}, s.Tasks...), Config: secrets.mask(stored.Config),
 		Topics: append([]string{}, used[r.Query("name")].Topics...)}
+	c.Condition = s.condition()
+	c.Basis = backend.BasisOf(c.Config)
 	sorting.Sort(c.Topics)
 	clean := func(i *Instance) {
 		i.Trace = secrets.scrub(stored.Config, i.Trace)
@@ -237,6 +257,9 @@ func act(r *backend.Request, path string) (any, error) {
 		return nil, err
 	}
 	r.SetDetail("action", a.Action)
+	if err := requireConfig(r, path); err != nil {
+		return nil, err
+	}
 	switch a.Action {
 	case "pause", "resume", "stop":
 		return nil, call(r, "PUT", path+"/"+a.Action, nil, nil)
@@ -251,22 +274,29 @@ func act(r *backend.Request, path string) (any, error) {
 }
 
 func remove(r *backend.Request, path string) (any, error) {
+	if err := requireConfig(r, path); err != nil {
+		return nil, err
+	}
 	return nil, call(r, "DELETE", path, nil, nil)
 }
 
 func create(r *backend.Request) (any, error) {
-	config, secrets, err := readConfig(r, "")
+	e, err := readEdit(r, "")
 	if err != nil {
 		return nil, err
 	}
+	config := e.restored
 	r.Resource = "CONNECTOR:" + config["name"]
-	return nil, secrets.scrubError(config, call(r, "POST", "/connectors", map[string]any{"name": config["name"], "config": config}, nil))
+	return nil, e.secrets.scrubError(config, call(r, "POST", "/connectors", map[string]any{"name": config["name"], "config": config}, nil))
 }
 
 func update(r *backend.Request, path string) (any, error) {
-	config, secrets, err := readConfig(r, r.Query("name"))
+	if err := requireConfig(r, path); err != nil {
+		return nil, err
+	}
+	e, err := readEdit(r, r.Query("name"))
 	if err != nil {
 		return nil, err
 	}
-	return nil, secrets.scrubError(config, call(r, "PUT", path+"/config", config, nil))
+	return nil, e.secrets.scrubError(e.restored, call(r, "PUT", path+"/config", e.restored, nil))
 }

@@ -1,6 +1,7 @@
 package connectors
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -87,10 +88,12 @@ type validation struct {
 
 // validate takes the parameter name if the configuration is that of an existing connector.
 func validate(r *backend.Request) (any, error) {
-	config, secrets, err := readConfig(r, r.Query("name"))
+	e, err := readEdit(r, r.Query("name"))
 	if err != nil {
 		return nil, err
 	}
+	config, secrets := e.restored, e.secrets
+	checked := e.forValidation()
 	scrubbed := func(texts []string) []string {
 		out := make([]string, len(texts))
 		for i, text := range texts {
@@ -102,7 +105,7 @@ func validate(r *backend.Request) (any, error) {
 	isSecret := secrets.in(config)
 	var v validation
 	// Older workers reject some incomplete configurations as a whole, with either status.
-	if err := call(r, "PUT", pluginPath(config[classKey])+"/validate?warnings=true", config, &v); httpd.HasStatus(err, 400, 500) {
+	if err := call(r, "PUT", pluginPath(config[classKey])+"/validate?warnings=true", checked, &v); httpd.HasStatus(err, 400, 500) {
 		form.Errors = scrubbed([]string{err.Error()})
 	} else if err != nil {
 		return nil, secrets.scrubError(config, err)
@@ -111,7 +114,7 @@ func validate(r *backend.Request) (any, error) {
 	for _, key := range v.Configs {
 		seen = append(seen, key.Value.Name)
 		errs := scrubbed(key.Value.Errors)
-		if strings.Contains(config[key.Value.Name], connectsecret.Hidden) {
+		if strings.Contains(cmp.Or(checked[key.Value.Name], e.sent[key.Value.Name]), connectsecret.Hidden) {
 			errs = errs[:0] // The worker has the secret, and checks it when the configuration is saved.
 		}
 		if key.Definition == nil {
@@ -132,5 +135,8 @@ func validate(r *backend.Request) (any, error) {
 		}
 	}
 	form.Warnings = scrubbed(v.Warnings)
+	if len(checked) < len(e.sent) {
+		form.Warnings = append(form.Warnings, "The stored secrets are used only when you save, so an error about a login may not apply.")
+	}
 	return form, err
 }

@@ -2,6 +2,7 @@ package connectors
 
 import (
 	"errors"
+	"maps"
 	"slices"
 
 	connectsecret "barnabas/internal/connect/secrets"
@@ -67,24 +68,42 @@ func (s secrets) scrubError(config Config, err error) error {
 	return err
 }
 
-// readConfig reads a configuration from the request, and replaces "[hidden]" by the secrets that
-// the worker has for the existing connector, if one is named.
-func readConfig(r *backend.Request, existing string) (Config, secrets, error) {
-	var config, stored Config
-	if err := r.ReadJSON(&config); err != nil {
-		return nil, nil, err
+// edit is a configuration from a request.
+type edit struct {
+	// restored equals sent, but has the secrets of stored in place of "[hidden]". stored is nil for a new connector.
+	sent, stored, restored Config
+	secrets                secrets
+}
+
+// readEdit reads a configuration from the request, and that of the existing connector if one is named.
+func readEdit(r *backend.Request, existing string) (e edit, err error) {
+	if err := r.ReadJSON(&e.sent); err != nil {
+		return e, err
 	}
-	if config[classKey] == "" {
-		return nil, nil, httpd.Errorf(400, "The configuration needs the key %s.", classKey)
+	if e.sent[classKey] == "" {
+		return e, httpd.Errorf(400, "The configuration needs the key %s.", classKey)
 	}
 	if existing != "" {
-		if err := call(r, "GET", connectorPath(existing)+"/config", nil, &stored); err != nil {
-			return nil, nil, err
+		if err := call(r, "GET", connectorPath(existing)+"/config", nil, &e.stored); err != nil {
+			return e, err
 		}
 	}
-	s, err := secretsOf(r, config, stored)
+	e.secrets, err = secretsOf(r, e.sent, e.stored)
 	if err != nil {
-		return nil, nil, err
+		return e, err
 	}
-	return config, s, connectsecret.Restore(config, stored, s.in)
+	e.restored = maps.Clone(e.sent)
+	return e, connectsecret.Restore(e.restored, e.stored, e.secrets.in)
+}
+
+// forValidation leaves the keys with stored secrets out of a configuration that has been edited. A plugin
+// of Apache Kafka's worker may connect in order to validate, and a stored secret must not reach a host
+// that is half typed. Barnabas's worker reveals no secret and connects to nothing, so it gets all keys.
+func (e edit) forValidation() Config {
+	if maps.Equal(e.restored, e.stored) {
+		return e.restored
+	}
+	kept := maps.Clone(e.sent)
+	maps.DeleteFunc(kept, func(key, value string) bool { return e.restored[key] != value })
+	return kept
 }
