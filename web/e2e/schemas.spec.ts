@@ -1,3 +1,4 @@
+import { addVersion, recordWith, registry as callRegistry } from './admin';
 import { checkScreen, expect, stack, test, unique } from './harness';
 
 const order = (...fields: object[]) =>
@@ -114,4 +115,17 @@ test('settings, metadata and rules are shown, and outlast a return to the defaul
     await page.setViewportSize({ width, height: 800 });
     await checkScreen(page, `schema-rules-${width}`);
   }
+});
+
+test('the text of an earlier version adds nothing, and a deleted subject has no buttons', async ({ page }) => {
+  const subject = unique('repeated');
+  await addVersion(subject, 'a');
+  await addVersion(subject, 'a', 'b');
+  await page.goto(`/schemas/${subject}`);
+  await page.getByRole('button', { name: 'New version' }).click();
+  await page.getByRole('dialog').getByLabel('Schema', { exact: true }).fill(recordWith('a'));
+  await page.getByRole('button', { name: 'Register', exact: true }).click();
+  await expect(page.getByText('This is version 1; nothing was added.')).toBeVisible();
+  await callRegistry('DELETE', `/subjects/${subject}`);
+  await expect(page.getByRole('main').getByRole('button')).toHaveText(['Try again']);
 });

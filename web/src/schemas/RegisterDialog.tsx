@@ -1,7 +1,7 @@
 import { useMutation } from '@tanstack/react-query';
 import { Plus, ShieldCheck, X } from 'lucide-react';
 import { useState } from 'react';
-import { api, Button, ErrorNotice, FormDialog, href, navigate, Notice, Row, SelectField, TextArea, TextField } from '../ui';
+import { api, Button, ErrorNotice, FormDialog, href, navigate, Notice, Row, SelectField, TextArea, TextField, toast } from '../ui';
 import { type Diff, DiffView } from './DiffView';
 
 export interface Reference {
@@ -22,6 +22,19 @@ interface Check {
   diff: Diff | null;
 }
 
+interface Registered {
+  id: number;
+  version: number | null;
+  added: boolean | null;
+}
+
+/** A subject as it was when the dialog opened. */
+interface Existing {
+  subject: string;
+  definition: Definition;
+  basis: string;
+}
+
 export const FORMATS: Record<string, string> = { AVRO: 'Avro', PROTOBUF: 'Protobuf', JSON: 'JSON Schema' };
 
 const EXAMPLES: Record<string, string> = {
@@ -33,28 +46,41 @@ const EXAMPLES: Record<string, string> = {
 const scrollIntoView = (element: HTMLElement | null) => void element?.scrollIntoView({ block: 'nearest' });
 
 /** Registers the first version of a subject, or with existing a further one. */
-export function RegisterDialog({ existing, onClose }: { existing?: { subject: string; definition: Definition }; onClose: () => void }) {
+export function RegisterDialog({ existing, onClose }: { existing?: Existing; onClose: () => void }) {
   const [typed, setTyped] = useState(existing?.subject ?? '');
   // A pasted name often ends in a space, with which no serializer would find the subject.
   const subject = existing?.subject ?? typed.trim();
   const [schemaType, setSchemaType] = useState(existing?.definition.schemaType ?? 'AVRO');
   const [schema, setSchema] = useState(existing?.definition.schema ?? '');
   const [references, setReferences] = useState(existing?.definition.references ?? []);
+  const [basis, setBasis] = useState(existing?.basis);
   const request = { params: { subject }, body: { schemaType, schema, references } };
   const check = useMutation({ mutationFn: (sent: typeof request) => api<Check>('POST', '/api/schemas/check', sent) });
   const checked = JSON.stringify(check.variables) === JSON.stringify(request) && !check.isPending;
   const change = (i: number, part: Partial<Reference>) => setReferences(references.with(i, { ...references[i]!, ...part }));
+  async function register() {
+    const { id, version, added } = await api<Registered>('POST', '/api/schemas', {
+      params: { subject, create: !existing },
+      body: request.body,
+      basis,
+    });
+    if (version === null) toast(`The schema has the id ${id}. It is not known whether a version was added.`);
+    else toast(added ? `The schema was registered as version ${version}.` : `This is version ${version}; nothing was added.`);
+    navigate(href('schemas', subject) + (added === false ? `?version=${version}` : ''));
+  }
+  // The draft stays, and the check shows how it differs from the other user's version.
+  async function compareWithLatest() {
+    setBasis((await api<{ basis: string }>('GET', '/api/schemas/subject', { params: { subject } })).basis);
+    check.mutate(request);
+  }
   return (
     <FormDialog
       wide
       title={existing ? 'New version' : 'Register schema'}
       submit="Register"
-      done="The schema was registered."
       onClose={onClose}
-      onSubmit={async () => {
-        await api('POST', '/api/schemas', request);
-        navigate(href('schemas', subject));
-      }}
+      onSubmit={register}
+      onConflict={compareWithLatest}
     >
       <Row>
         <TextField
@@ -108,10 +134,15 @@ export function RegisterDialog({ existing, onClose }: { existing?: { subject: st
 }
 
 function Verdict({ check }: { check: Check }) {
+  const differs = check.diff && check.diff.added + check.diff.removed > 0;
   if (check.is_compatible)
     return (
       <Notice tone="ok" title="The schema is compatible">
-        {check.diff ? 'It differs from the latest version as shown below.' : 'It is the first version of this subject.'}
+        {!check.diff
+          ? 'It is the first version of this subject.'
+          : differs
+            ? 'It differs from the latest version as shown below.'
+            : 'It has the text of the latest version.'}
       </Notice>
     );
   return (

@@ -10,6 +10,7 @@ import {
   Facts,
   FormDialog,
   href,
+  known,
   Link,
   Loaded,
   navigate,
@@ -35,6 +36,7 @@ interface Subject {
   settings: Settings;
   inheritedSettings: Settings;
   mode: string;
+  basis: string;
 }
 
 const LEVELS: Record<string, string> = {
@@ -53,13 +55,15 @@ const versionOptions = (versions: number[]) =>
 export function SubjectPage() {
   const { subject = '', tab = 'schema' } = useParams();
   const [version, setVersion] = useSearch('version');
-  const [dialog, setDialog] = useState<'register' | 'level' | 'delete' | 'deleteVersion'>();
-  const query = useGet<Subject>('/api/schemas/subject', { subject, version }, { keep: true });
-  const shown = query.data;
+  // A dialog keeps the subject as it was when the dialog opened.
+  const [dialog, setDialog] = useState<{ kind: 'register' | 'level' | 'delete' | 'deleteVersion'; seen: Subject }>();
+  const query = useGet<Subject>('/api/schemas/subject', { subject, version }, { every: 5000, keep: true });
+  const shown = known(query);
+  const open = (kind: NonNullable<typeof dialog>['kind']) => () => shown && setDialog({ kind, seen: shown });
   const close = () => setDialog(undefined);
-  const remove = (number?: number) => async () => {
-    await api('DELETE', '/api/schemas', { params: { subject, version: number } });
-    navigate(number === undefined || shown?.versions.length === 1 ? '/schemas' : href('schemas', subject));
+  const remove = (seen: Subject, number?: number) => async () => {
+    await api('DELETE', '/api/schemas', { params: { subject, version: number }, basis: seen.basis });
+    navigate(number === undefined || seen.versions.length === 1 ? '/schemas' : href('schemas', subject));
   };
   return (
     <Page
@@ -68,10 +72,10 @@ export function SubjectPage() {
       actions={
         shown && (
           <>
-            <Button kind="primary" icon={Plus} onClick={() => setDialog('register')}>
+            <Button kind="primary" icon={Plus} onClick={open('register')}>
               New version
             </Button>
-            <Button kind="ghost" icon={Trash2} writes onClick={() => setDialog('delete')}>
+            <Button kind="ghost" icon={Trash2} writes onClick={open('delete')}>
               Delete subject
             </Button>
           </>
@@ -102,7 +106,7 @@ export function SubjectPage() {
                         onChange={setVersion}
                         options={versionOptions(versions)}
                       />
-                      <Button writes onClick={() => setDialog('deleteVersion')}>
+                      <Button writes disabled={!shown} onClick={open('deleteVersion')}>
                         Delete version
                       </Button>
                     </Toolbar>
@@ -131,7 +135,7 @@ export function SubjectPage() {
                     ]}
                   />
                   <p className="muted">{LEVELS[compatibility || defaultCompatibility]}</p>
-                  <Button writes onClick={() => setDialog('level')}>
+                  <Button writes disabled={!shown} onClick={open('level')}>
                     Change compatibility
                   </Button>
                 </Card>
@@ -143,27 +147,29 @@ export function SubjectPage() {
           )
         }
       </Loaded>
-      {shown && dialog === 'register' && <RegisterDialog existing={{ subject, definition: shown.selected }} onClose={close} />}
-      {shown && dialog === 'level' && <LevelDialog name={subject} subject={shown} onClose={close} />}
-      {dialog === 'delete' && (
+      {dialog?.kind === 'register' && (
+        <RegisterDialog existing={{ subject, definition: dialog.seen.selected, basis: dialog.seen.basis }} onClose={close} />
+      )}
+      {dialog?.kind === 'level' && <LevelDialog name={subject} opened={dialog.seen} onClose={close} />}
+      {dialog?.kind === 'delete' && (
         <Confirm
           title="Delete subject"
           confirm="Delete"
           typed={subject}
           done="The subject was deleted."
           onClose={close}
-          onConfirm={remove()}
+          onConfirm={remove(dialog.seen)}
         >
           All versions are soft-deleted: producers no longer find them, and records that use their ids stay readable.
         </Confirm>
       )}
-      {shown && dialog === 'deleteVersion' && (
+      {dialog?.kind === 'deleteVersion' && (
         <Confirm
-          title={`Delete version ${shown.selected.version}`}
+          title={`Delete version ${dialog.seen.selected.version}`}
           confirm="Delete"
           done="The version was deleted."
           onClose={close}
-          onConfirm={remove(shown.selected.version)}
+          onConfirm={remove(dialog.seen, dialog.seen.selected.version)}
         >
           The version is soft-deleted: producers no longer find it, compatibility checks ignore it, and records that use its id stay
           readable.
@@ -193,15 +199,23 @@ function Comparison({ subject, versions }: { subject: string; versions: number[]
   );
 }
 
-function LevelDialog({ name, subject, onClose }: { name: string; subject: Subject; onClose: () => void }) {
+function LevelDialog({ name, opened, onClose }: { name: string; opened: Subject; onClose: () => void }) {
+  const [subject, setSubject] = useState(opened);
   const [level, setLevel] = useState(subject.compatibility);
+  const params = { subject: name };
+  async function reload() {
+    const current = await api<Subject>('GET', '/api/schemas/subject', { params });
+    setSubject(current);
+    setLevel(current.compatibility);
+  }
   return (
     <FormDialog
       title="Change compatibility"
       submit="Save"
       done="The compatibility level was changed."
       onClose={onClose}
-      onSubmit={() => api('PUT', '/api/schemas/compatibility', { params: { subject: name }, body: { compatibilityLevel: level } })}
+      onSubmit={() => api('PUT', '/api/schemas/compatibility', { params, body: { compatibilityLevel: level }, basis: subject.basis })}
+      onConflict={reload}
     >
       <SelectField
         label="Level"

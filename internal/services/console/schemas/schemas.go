@@ -27,7 +27,7 @@ func Routes() []backend.Route {
 		{Method: "GET", Path: "/api/schemas", Summary: "List subjects", Response: backend.Paged[Row]{}, Handle: list,
 			Params: backend.PageParams(httpd.Param{Name: "q", Type: "string"})},
 		{Method: "POST", Path: "/api/schemas", Summary: "Register a schema", Change: "RegisterSchema", Body: Definition{}, Response: Registered{}, Handle: ofSubject(register),
-			Params: []httpd.Param{name}},
+			Params: []httpd.Param{name, {Name: "create", Type: "boolean", Description: "Refuse the request if the subject exists."}}},
 		{Method: "DELETE", Path: "/api/schemas", Summary: "Soft-delete a subject, or the version in the parameter version", Change: "DeleteSubject", Handle: ofSubject(softDelete),
 			Params: []httpd.Param{name, version}},
 		{Method: "GET", Path: "/api/schemas/subject", Summary: "Describe a subject and one of its versions", Response: Subject{}, Handle: ofSubject(describe),
@@ -97,7 +97,7 @@ func (s subject) version(number string) (v Version, err error) {
 	return v, err
 }
 
-// Row is a subject in the list. Only the name is set if the user may not read it.
+// Row is a subject in the list. Only the name is set if it cannot be read.
 type Row struct {
 	Subject       string `json:"subject"`
 	Type          string `json:"schemaType"`
@@ -124,7 +124,13 @@ func list(r *backend.Request) (any, error) {
 	workers.Each(len(rows), parallelRequests, func(i int) {
 		rows[i], errs[i] = subject{Request: r, name: page.Rows[i]}.row()
 	})
-	return backend.Paged[Row]{Rows: rows, Total: page.Total}, cmp.Or(errs...)
+	out := backend.Paged[Row]{Rows: rows, Total: page.Total}
+	for i, err := range errs {
+		if err != nil {
+			out.Lacks("the subject "+page.Rows[i], err)
+		}
+	}
+	return out, nil
 }
 
 func (s subject) row() (Row, error) {
@@ -132,7 +138,7 @@ func (s subject) row() (Row, error) {
 	if httpd.HasStatus(err, 403, 404) {
 		return Row{Subject: s.name}, nil
 	} else if err != nil {
-		return Row{}, err
+		return Row{Subject: s.name}, err
 	}
 	effective, err := s.config(s.name, inherited)
 	return Row{Subject: s.name, Type: v.Type, Version: v.Version, ID: v.ID, Compatibility: effective.level}, err
@@ -140,6 +146,7 @@ func (s subject) row() (Row, error) {
 
 // Subject describes a subject and one of its versions.
 type Subject struct {
+	backend.Partial
 	Versions []int   `json:"versions"`
 	Selected Version `json:"selected"`
 	// Compatibility is empty if the subject follows DefaultCompatibility.
@@ -150,7 +157,8 @@ type Subject struct {
 	Settings          map[string]json.RawMessage `json:"settings"`
 	InheritedSettings map[string]json.RawMessage `json:"inheritedSettings"`
 	// Mode is empty if the registry does not report it.
-	Mode string `json:"mode"`
+	Mode  string        `json:"mode"`
+	Basis backend.Basis `json:"basis"`
 }
 
 func describe(s subject) (_ any, err error) {
@@ -163,7 +171,15 @@ func describe(s subject) (_ any, err error) {
 		return nil, err
 	}
 	out.Selected.Schema = pretty(out.Selected.Schema)
+	latest := out.Selected
+	if s.Query("version") != "" {
+		latest, err = s.version("")
+		if err != nil {
+			return nil, err
+		}
+	}
 	err = s.addSettings(&out)
+	out.Basis = backend.BasisOf(state{Versions: out.Versions, LatestID: latest.ID, Level: out.Compatibility})
 	return out, err
 }
 
@@ -205,31 +221,4 @@ func check(s subject) (any, error) {
 	}
 	c.Diff = new(diff(latest.Schema, d.Schema))
 	return c, err
-}
-
-// Registered is the id of a schema that was registered.
-type Registered struct {
-	ID int `json:"id"`
-}
-
-func register(s subject) (any, error) {
-	var d Definition
-	if err := s.ReadJSON(&d); err != nil {
-		return nil, err
-	}
-	d.Type = cmp.Or(d.Type, "AVRO")
-	var id Registered
-	err := s.do("POST", "/subjects/%s/versions", d, &id)
-	return id, err
-}
-
-func softDelete(s subject) (any, error) {
-	if s.Queries("version") == nil {
-		return nil, s.do("DELETE", "/subjects/%s", nil, nil)
-	}
-	n, err := s.QueryInt("version", 0)
-	if err != nil || n < 1 {
-		return nil, httpd.Errorf(400, "A version is a positive number.")
-	}
-	return nil, s.do("DELETE", "/subjects/%s/versions/"+strconv.FormatInt(n, 10), nil, nil)
 }

@@ -66,9 +66,14 @@ func (s subject) defaultLevel() (string, error) {
 }
 
 func (s subject) addSettings(out *Subject) error {
-	set, setErr := s.config(s.name, own)
+	set, setErr := s.readConfig(s.name, own)
 	effective, effectiveErr := s.config(s.name, inherited)
 	level, levelErr := s.defaultLevel()
+	if httpd.HasStatus(setErr, 403) {
+		out.Lacks("the subject's settings", setErr)
+		setErr = nil
+		level = "" // It is not known whether the default applies.
+	}
 	maps.DeleteFunc(effective.others, func(name string, _ json.RawMessage) bool { return set.others[name] != nil })
 	out.Compatibility = set.level
 	out.DefaultCompatibility = level
@@ -77,15 +82,20 @@ func (s subject) addSettings(out *Subject) error {
 	var mode struct {
 		Mode string `json:"mode"`
 	}
-	if s.do("GET", "/mode/%s"+inherited, nil, &mode) == nil { // not every registry has modes
-		out.Mode = mode.Mode
+	// Not every registry has modes.
+	if err := s.do("GET", "/mode/%s"+inherited, nil, &mode); err != nil && !httpd.HasStatus(err, 403, 404, 405, 501) {
+		out.Lacks("the subject's mode", err)
 	}
+	out.Mode = mode.Mode
 	return cmp.Or(setErr, effectiveErr, levelErr)
 }
 
 func setLevel(s subject) (any, error) {
 	var l Level
 	if err := s.ReadJSON(&l); err != nil {
+		return nil, err
+	}
+	if err := s.requireState(); err != nil {
 		return nil, err
 	}
 	if l.Level == "" {
