@@ -57,7 +57,8 @@ func TestQuotasOfDefaultsAndNamesAreSetAndRemoved(t *testing.T) {
 	r.Must("PUT", "/api/quotas", access.Quota{Entity: entity, Values: map[string]*float64{"producer_byte_rate": nil}}, nil)
 	r.Until("the remaining quota", func() bool {
 		r.Must("GET", "/api/quotas", nil, nil)
-		return string(r.Body) == `{"rows":[{"entity":{"client-id":"c","user":null},"values":{"request_percentage":12.5}}],"total":1}`
+		basis := backend.BasisOf(map[string]float64{"request_percentage": 12.5})
+		return string(r.Body) == `{"rows":[{"entity":{"client-id":"c","user":null},"values":{"request_percentage":12.5},"basis":"`+string(basis)+`"}],"total":1}`
 	})
 	r.refuses(400, "INVALID_REQUEST", "PUT", "/api/quotas", access.Quota{Entity: entity, Values: map[string]*float64{"producer_byte_rate": new(-1.0)}})
 }

@@ -97,7 +97,7 @@ func TestEachFieldOfAnACLIsStoredListedAndDeleted(t *testing.T) {
 	all[6].Principal = "User:b"
 	expect := func(want []access.ACL) {
 		r.Until(fmt.Sprint("the list ", want), func() bool {
-			var list access.ACLList
+			var list struct{ Rows []access.ACL }
 			r.Must("GET", "/api/acls", nil, &list)
 			return reflect.DeepEqual(list.Rows, want)
 		})

@@ -77,7 +77,7 @@ export function AclDialog({ principal, onClose }: { principal: string; onClose: 
       done="The ACLs were added."
       disabled={acls.length === 0}
       onClose={onClose}
-      onSubmit={() => api('POST', '/api/acls', { body: acls })}
+      onSubmit={() => api('POST', '/api/acls', { params: { create: true }, body: acls })}
     >
       <ErrorNotice error={query.error} />
       <Row>

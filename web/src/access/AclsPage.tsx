@@ -6,6 +6,7 @@ import {
   Checkbox,
   Confirm,
   Empty,
+  known,
   Link,
   Loaded,
   Page,
@@ -21,6 +22,8 @@ import {
 import { type Acl, aclKey, Resource, ruleColumns, typeOptions, words } from './acl';
 import { AclDialog } from './AclDialog';
 
+type AclRow = Acl & { basis: string };
+
 export const aclsOf = (principal: string) => `/acls?principal=${encodeURIComponent(principal)}`;
 
 export function AclsPage() {
@@ -28,14 +31,14 @@ export function AclsPage() {
   const [type, setType] = useSearch('type');
   const [principal, setPrincipal] = useSearch('principal');
   const [adding, setAdding] = useState(false);
-  const [deleting, setDeleting] = useState<Acl>();
+  const [deleting, setDeleting] = useState<AclRow>();
   const paging = usePaging();
-  const query = useGet<Paged<Acl> & { disabled: boolean }>(
+  const query = useGet<Paged<AclRow> & { disabled: boolean }>(
     '/api/acls',
     { ...paging.params, q, type, principal },
     { every: 3000, keep: true },
   );
-  if (query.data?.disabled)
+  if (known(query)?.disabled)
     return (
       <Page title="ACLs">
         <Empty title="The cluster has no authorizer">
@@ -103,12 +106,12 @@ export function AclsPage() {
         )}
       </Loaded>
       {adding && <AclDialog principal={principal} onClose={() => setAdding(false)} />}
-      {deleting && <DeleteDialog acl={deleting} onClose={() => setDeleting(undefined)} />}
+      {deleting && <DeleteDialog row={deleting} onClose={() => setDeleting(undefined)} />}
     </Page>
   );
 }
 
-function DeleteDialog({ acl, onClose }: { acl: Acl; onClose: () => void }) {
+function DeleteDialog({ row: { basis, ...acl }, onClose }: { row: AclRow; onClose: () => void }) {
   const [operations, setOperations] = useState(acl.operations);
   return (
     <Confirm
@@ -116,7 +119,7 @@ function DeleteDialog({ acl, onClose }: { acl: Acl; onClose: () => void }) {
       confirm="Delete"
       done="The ACLs were deleted."
       onClose={onClose}
-      onConfirm={() => api('DELETE', '/api/acls', { body: [{ ...acl, operations }] })}
+      onConfirm={() => api('DELETE', '/api/acls', { body: [{ ...acl, operations }], basis })}
     >
       <p>
         <strong>{acl.principal}</strong> is no longer {acl.permission === 'ALLOW' ? 'allowed' : 'denied'} these operations on{' '}

@@ -17,7 +17,6 @@ import {
   Table,
   TextField,
   Toolbar,
-  UNKNOWN,
   useGet,
   usePaging,
   useSearch,
@@ -29,6 +28,7 @@ type Entity = Record<string, string | null>;
 interface Quota {
   entity: Entity;
   values: Record<string, number | undefined>;
+  basis: string;
 }
 
 const TYPES: Record<string, string> = { user: 'User', 'client-id': 'Client id', ip: 'IP address' };
@@ -50,8 +50,9 @@ const describe = (entity: Entity) =>
     .map((type) => (entity[type] === null ? `default ${type}` : `${type} ${entity[type]}`))
     .join(' and ');
 
-const setQuota = (entity: Entity, values: [string, number | null][]) =>
-  api('PUT', '/api/quotas', { body: { entity, values: Object.fromEntries(values) } });
+/** Without a basis, the entity must have no quota. */
+const setQuota = (entity: Entity, values: [string, number | null][], basis: string | undefined) =>
+  api('PUT', '/api/quotas', { params: { create: basis === undefined }, body: { entity, values: Object.fromEntries(values) }, basis });
 
 export function QuotasPage() {
   const [q, setQ] = useSearch('q');
@@ -94,7 +95,7 @@ export function QuotasPage() {
               ...LIMITS.map(({ key, label, format }) => ({
                 header: label,
                 right: true,
-                cell: ({ values }: Quota) => (values[key] === undefined ? <span className="muted">{UNKNOWN}</span> : format(values[key])),
+                cell: ({ values }: Quota) => (values[key] === undefined ? <span className="muted">Not set</span> : format(values[key])),
               })),
               {
                 header: '',
@@ -142,6 +143,7 @@ export function QuotasPage() {
             setQuota(
               deleting.entity,
               Object.keys(deleting.values).map((key) => [key, null]),
+              deleting.basis,
             )
           }
         >
@@ -178,7 +180,7 @@ function QuotaDialog({ quota, onClose }: { quota?: Quota; onClose: () => void })
       done="The quota was saved."
       disabled={changes.length === 0}
       onClose={onClose}
-      onSubmit={() => setQuota(entity, changes)}
+      onSubmit={() => setQuota(entity, changes, quota?.basis)}
     >
       <SelectField label="Applies to" disabled={quota !== undefined} value={kind} onChange={setKind} options={KINDS} />
       <Row>

@@ -30,6 +30,7 @@ import { aclsOf } from './AclsPage';
 interface User {
   name: string;
   credentials: { mechanism: string; iterations: number }[];
+  basis: string;
 }
 
 const MECHANISMS = ['SCRAM-SHA-256', 'SCRAM-SHA-512'];
@@ -38,7 +39,7 @@ export function UsersPage() {
   const self = useSession().user;
   const [q, setQ] = useSearch('q');
   const [editing, setEditing] = useState<User | 'new'>();
-  const [deleting, setDeleting] = useState<string>();
+  const [deleting, setDeleting] = useState<User>();
   const paging = usePaging();
   const query = useGet<Paged<User>>('/api/users', { ...paging.params, q }, { every: 3000, keep: true });
   return (
@@ -87,7 +88,7 @@ export function UsersPage() {
                 cell: (u) => (
                   <>
                     <Button kind="ghost" icon={KeyRound} label={`Change the password of ${u.name}`} writes onClick={() => setEditing(u)} />
-                    <Button kind="ghost" icon={Trash2} label={`Delete ${u.name}`} writes onClick={() => setDeleting(u.name)} />
+                    <Button kind="ghost" icon={Trash2} label={`Delete ${u.name}`} writes onClick={() => setDeleting(u)} />
                   </>
                 ),
               },
@@ -105,13 +106,13 @@ export function UsersPage() {
         )}
       </Loaded>
       {editing && <PasswordDialog user={editing === 'new' ? undefined : editing} onClose={() => setEditing(undefined)} />}
-      {deleting !== undefined && <DeleteDialog name={deleting} onClose={() => setDeleting(undefined)} />}
+      {deleting !== undefined && <DeleteDialog user={deleting} onClose={() => setDeleting(undefined)} />}
     </Page>
   );
 }
 
 /** The deletion waits until the user's connectors are known, or Connect has failed to name them. */
-function DeleteDialog({ name, onClose }: { name: string; onClose: () => void }) {
+function DeleteDialog({ user: { name, basis }, onClose }: { user: User; onClose: () => void }) {
   const { user: self, connect } = useSession();
   const owned = useGet<Paged<{ name: string }>>('/api/connectors', { owner: name, limit: 500 }, { enabled: connect });
   const { rows = [], total = 0 } = owned.data ?? {};
@@ -123,7 +124,7 @@ function DeleteDialog({ name, onClose }: { name: string; onClose: () => void }) 
       disabled={connect && !owned.isFetchedAfterMount}
       done="The user was deleted."
       onClose={onClose}
-      onConfirm={() => api('DELETE', '/api/users', { params: { name } })}
+      onConfirm={() => api('DELETE', '/api/users', { params: { name }, basis })}
     >
       <p>
         The user can no longer log in. Its ACLs and quotas stay, and apply to a new user with this name.{' '}
@@ -161,7 +162,7 @@ function PasswordDialog({ user, onClose }: { user?: User; onClose: () => void })
       done={user ? 'The password was changed.' : 'The user was created.'}
       disabled={password !== repeated || mechanisms.length === 0}
       onClose={onClose}
-      onSubmit={() => api('PUT', '/api/users', { body })}
+      onSubmit={() => api('PUT', '/api/users', { body, basis: user?.basis })}
     >
       {user && (
         <Notice tone="warn">

@@ -36,10 +36,29 @@ func compareACLs(a, b ACL) int {
 		cmp.Compare(a.PatternType, b.PatternType), cmp.Compare(a.Permission, b.Permission), cmp.Compare(a.Host, b.Host))
 }
 
+func aclOf(a client.ACL) ACL {
+	return ACL{
+		Principal:    a.Principal,
+		Host:         a.Host,
+		Permission:   a.Permission,
+		ResourceType: a.ResourceType,
+		PatternType:  a.PatternType,
+		Name:         a.ResourceName,
+		Operations:   []string{a.Operation},
+	}
+}
+
+// ACLRow is an ACL with all its operations.
+type ACLRow struct {
+	ACL
+	// Basis is for a deletion of some or all of the operations.
+	Basis backend.Basis `json:"basis"`
+}
+
 // ACLList is a page of ACLs.
 type ACLList struct {
-	Rows  []ACL `json:"rows"`
-	Total int   `json:"total"`
+	Rows  []ACLRow `json:"rows"`
+	Total int      `json:"total"`
 	// Disabled is set if the cluster has no authorizer.
 	Disabled bool `json:"disabled"`
 }
@@ -52,26 +71,22 @@ func listACLs(r *backend.Request) (any, error) {
 	}
 	acls, err := r.Admin.DescribeACLs(r.Context(), filter)
 	if errors.Is(err, kerr.SecurityDisabled) {
-		return ACLList{Rows: []ACL{}, Disabled: true}, nil
+		return ACLList{Rows: []ACLRow{}, Disabled: true}, nil
 	} else if err != nil {
 		return nil, adminops.FirstCause(err)
 	}
 	var all []ACL
 	for _, a := range acls {
 		if cmp.Or(r.Query("type"), a.ResourceType) == a.ResourceType && matches(r, a.Principal, a.ResourceName) {
-			all = append(all, ACL{
-				Principal:    a.Principal,
-				Host:         a.Host,
-				Permission:   a.Permission,
-				ResourceType: a.ResourceType,
-				PatternType:  a.PatternType,
-				Name:         a.ResourceName,
-				Operations:   []string{a.Operation},
-			})
+			all = append(all, aclOf(a))
 		}
 	}
 	page, err := backend.Page(r, merged(all))
-	return ACLList{Rows: page.Rows, Total: page.Total}, err
+	rows := make([]ACLRow, len(page.Rows))
+	for i, a := range page.Rows {
+		rows[i] = ACLRow{ACL: a, Basis: backend.BasisOf([]ACL{a})}
+	}
+	return ACLList{Rows: rows, Total: page.Total}, err
 }
 
 // merged sorts ACLs of one operation each, and joins those that differ only in the operation.
@@ -151,12 +166,48 @@ func createACLs(r *backend.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	if r.Flag("create") {
+		if err := requireNewACL(r, bindings); err != nil {
+			return nil, err
+		}
+	}
 	return nil, adminops.FirstCause(r.Admin.CreateACLs(r.Context(), bindings...))
+}
+
+// requireNewACL refuses a request that would add nothing. Some of its ACLs may exist, because roles overlap.
+func requireNewACL(r *backend.Request, bindings []client.ACL) error {
+	stored, err := r.Admin.DescribeACLs(r.Context(), client.ACLFilter{})
+	if err != nil || slices.ContainsFunc(bindings, func(b client.ACL) bool { return !slices.Contains(stored, b) }) {
+		return adminops.FirstCause(err)
+	}
+	return httpd.Errorf(409, "Each of these ACLs already exists, so nothing was added.")
+}
+
+// readRowsBasis returns the basis of the rows of the list to which the bindings belong.
+func readRowsBasis(r *backend.Request, bindings []client.ACL) (backend.Basis, error) {
+	stored, err := r.Admin.DescribeACLs(r.Context(), client.ACLFilter{})
+	named := map[client.ACL]bool{}
+	for _, b := range bindings {
+		b.Operation = ""
+		named[b] = true
+	}
+	var found []ACL
+	for _, a := range stored {
+		row := a
+		row.Operation = ""
+		if named[row] {
+			found = append(found, aclOf(a))
+		}
+	}
+	return backend.BasisOf(merged(found)), adminops.FirstCause(err)
 }
 
 func deleteACLs(r *backend.Request) (any, error) {
 	bindings, err := readBindings(r)
 	if err != nil {
+		return nil, err
+	}
+	if err := r.RequireRead("The ACL", func() (backend.Basis, error) { return readRowsBasis(r, bindings) }); err != nil {
 		return nil, err
 	}
 	var filters []client.ACLFilter

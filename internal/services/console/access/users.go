@@ -27,6 +27,10 @@ type Credential struct {
 // describeUsers describes the named users that exist, or all if none is named.
 func describeUsers(r *backend.Request, names ...string) ([]User, error) {
 	described, err := r.Admin.DescribeUserSCRAMCredentials(r.Context(), names...)
+	return usersOf(described), adminops.FirstCause(err)
+}
+
+func usersOf(described []client.SCRAMUser) []User {
 	users := []User{}
 	for _, d := range described {
 		u := User{Name: d.Name, Credentials: []Credential{}}
@@ -36,7 +40,24 @@ func describeUsers(r *backend.Request, names ...string) ([]User, error) {
 		sorting.SortFunc(u.Credentials, func(a, b Credential) int { return cmp.Compare(a.Mechanism, b.Mechanism) })
 		users = append(users, u)
 	}
-	return users, adminops.FirstCause(err)
+	return users
+}
+
+type userRow struct {
+	User
+	// Basis cannot cover the password, of which Kafka reveals nothing.
+	Basis backend.Basis `json:"basis"`
+}
+
+// requireUser refuses a change unless the user is as the page showed it. found has the user, or is empty.
+func requireUser(r *backend.Request, name string, found []User) error {
+	if len(found) > 0 {
+		return r.Require(backend.BasisOf(found[0]), "The user "+name)
+	}
+	if r.Require(backend.BasisOf(nil), name) != nil {
+		return httpd.Errorf(412, "The user %s has been deleted since this page showed it, so nothing was done.", name)
+	}
+	return nil
 }
 
 func listUsers(r *backend.Request) (any, error) {
@@ -46,7 +67,11 @@ func listUsers(r *backend.Request) (any, error) {
 	}
 	users = slices.DeleteFunc(users, func(u User) bool { return !matches(r, u.Name) })
 	sorting.SortFunc(users, func(a, b User) int { return cmp.Compare(a.Name, b.Name) })
-	return backend.Page(r, users)
+	rows := make([]userRow, len(users))
+	for i, u := range users {
+		rows[i] = userRow{User: u, Basis: backend.BasisOf(u)}
+	}
+	return backend.Page(r, rows)
 }
 
 // Password is a user's new password. Kafka receives only its salted hash.
@@ -84,9 +109,13 @@ func setPassword(r *backend.Request, p Password) (any, error) {
 		return nil, err
 	}
 	existing, err := describeUsers(r, p.Name)
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil, err
+	}
+	if err := requireUser(r, p.Name, existing); err != nil {
+		return nil, err
+	}
+	switch {
 	case len(existing) == 0:
 		if err := adminops.CheckUserName(p.Name); err != nil {
 			return nil, err
@@ -102,6 +131,9 @@ func deleteUser(r *backend.Request) (any, error) {
 	users, err := r.Admin.DescribeUserSCRAMCredentials(r.Context(), r.Query("name"))
 	if err != nil {
 		return nil, adminops.FirstCause(err)
+	}
+	if err := requireUser(r, r.Query("name"), usersOf(users)); err != nil {
+		return nil, err
 	}
 	if len(users) == 0 {
 		return nil, httpd.Errorf(404, "There is no SCRAM user %q.", r.Query("name"))
