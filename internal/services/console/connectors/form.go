@@ -92,7 +92,8 @@ func validate(r *backend.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	config, secrets := e.restored, e.secrets
+	config := e.restored
+	secrets := e.secrets
 	checked := e.forValidation()
 	scrubbed := func(texts []string) []string {
 		out := make([]string, len(texts))
