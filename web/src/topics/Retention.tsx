@@ -1,4 +1,4 @@
-import { Card, formatBytes, href, known, Link, Loaded, plural, Stat, Table, UNKNOWN, useGet } from '../ui';
+import { Card, formatBytes, href, known, Link, Loaded, plural, Stat, Table, Unknown, UNKNOWN, useGet } from '../ui';
 import { type Topic, topicPath } from './shared';
 
 interface RetentionReport {
@@ -24,10 +24,11 @@ function formatRemote(remote: RemoteFacts | null) {
 
 /** The sum is shown only if every partition reports its remote segments. */
 export function RemoteSize({ topic }: { topic: Topic }) {
-  const report = known(useGet<RetentionReport>(`${topicPath(topic.name)}/retention`, undefined, { every: 15000 }));
+  const query = useGet<RetentionReport>(`${topicPath(topic.name)}/retention`, undefined, { every: 15000 });
+  const report = known(query);
   const sizes = report?.partitions.flatMap((p) => p.facts.remote?.bytes ?? []) ?? [];
   const total = sizes.length === topic.partitions ? sizes.reduce((sum, size) => sum + size, 0) : null;
-  return <Stat label="Remote size" value={formatBytes(total)} />;
+  return <Stat label="Remote size" value={total === null ? <Unknown reason={query.error?.message} /> : formatBytes(total)} />;
 }
 
 const Reasons = ({ texts }: { texts: string[] }) => (

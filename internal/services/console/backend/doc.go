@@ -11,6 +11,7 @@
 //	route.go     Route, Request and paging
 //	partial.go   what a response could not read
 //	basis.go     the state that a change was based on
+//	basis_reading.go a basis that is read only for a change with a condition
 //	coordinators.go what no broker lists while a coordinator is down
 //	session.go   the clients of one user
 //	transactional.go a producer with a transactional id
