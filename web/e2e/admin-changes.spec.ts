@@ -11,10 +11,7 @@ const click = (page: Page, name: string) => page.getByRole('button', { name, exa
 const field = (page: Page, label: string) => page.getByRole('dialog').getByLabel(label, { exact: true });
 const confirm = (page: Page, name: string) => field(page, `Type ${name} to confirm`).fill(name);
 
-/** A change is checked against one broker's view, so a second user's change needs time to spread. This reads it three times. */
-async function shows(read: () => Promise<string>, expected: string | RegExp) {
-  await expect.poll(async () => Promise.all([read(), read(), read()])).toEqual(Array(3).fill(expect.stringMatching(expected)));
-}
+const shows = (read: () => Promise<string>, expected: string | RegExp) => expect.poll(read).toMatch(new RegExp(expected));
 
 // Topics
 

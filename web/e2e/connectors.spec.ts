@@ -25,12 +25,18 @@ test('a connector is created from its form, repaired, edited, paused and deleted
   await checkScreen(page, 'connector-form');
   await key('tasks.max').fill('1');
 
-  // The first record does not have the eight bytes of a long, so the task fails.
+  // The first record does not have the eight bytes of a long, so the task fails. It may go on once that record is deleted.
   await page.getByRole('button', { name: 'Edit as JSON' }).click();
   const json = page.getByLabel('Configuration as JSON');
   const converter = 'org.apache.kafka.connect.converters.LongConverter';
   await json.fill(
-    JSON.stringify({ ...JSON.parse(await json.inputValue()), file, 'value.converter': converter, 'vault.password': 'hunter22' }),
+    JSON.stringify({
+      ...JSON.parse(await json.inputValue()),
+      file,
+      'value.converter': converter,
+      'vault.password': 'hunter22',
+      'consumer.override.auto.offset.reset': 'earliest',
+    }),
   );
   await page.getByRole('button', { name: 'Create connector' }).click();
   await expect(page.getByRole('group', { name: 'Failure of task 0' })).toContainText(topic);
