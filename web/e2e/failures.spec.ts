@@ -19,8 +19,6 @@ async function watch(page: Page) {
   const state = { failing: '', failed: 0, seen: new Set<string>(), open: new Set<Request>(), lastChange: Date.now() };
   const end = (request: Request) => state.open.delete(request) && (state.lastChange = Date.now());
   page.on('requestfinished', end).on('requestfailed', end);
-  page.on('load', () => (state.lastChange = Date.now()));
-  page.on('request', (request) => request.isNavigationRequest() && state.open.clear());
   await page.route('**/api/**', (route) => {
     const name = nameOf(route.request());
     state.seen.add(name);
@@ -34,7 +32,14 @@ async function watch(page: Page) {
     state.lastChange = Date.now();
     await expect.poll(() => state.open.size === 0 && Date.now() - state.lastChange > 450, { intervals: [50] }).toBe(true);
   };
-  return { state, settle };
+  async function visit(where: World, screen: Screen) {
+    await page.goto('about:blank'); // the requests of a page that is left may have no end event
+    state.open.clear();
+    await openScreen(page, where, screen);
+    await expect(page.locator('.shell')).toBeVisible();
+    await settle();
+  }
+  return { state, settle, visit };
 }
 
 /**
@@ -60,13 +65,12 @@ const without = (texts: string[], others: string[]) => [...new Set(texts).differ
 
 /** Returns the faults of a screen. */
 async function failEachRequest(page: Page, where: World, screen: Screen) {
-  const { state, settle } = await watch(page);
+  const { state, settle, visit } = await watch(page);
   const faults: string[] = [];
   const report = (what: string, texts: string[]) => texts.length > 0 && faults.push(`${state.failing}: ${what}: ${texts.join('; ')}`);
   async function load(shown: Screen, failing: string) {
     state.failing = failing;
-    await openScreen(page, where, shown);
-    await settle();
+    await visit(where, shown);
     return readClaims(page);
   }
   // The requests of the page below a dialog belong to that page's screen.
@@ -118,11 +122,8 @@ test('standby: a failed request is shown, and nothing that depends on it looks g
 });
 
 test('the screens cover each GET route of the OpenAPI document', async ({ page }) => {
-  const { state, settle } = await watch(page);
-  for (const screen of Object.values(SCREENS)) {
-    await openScreen(page, world, screen);
-    await settle();
-  }
+  const { state, visit } = await watch(page);
+  for (const screen of Object.values(SCREENS)) await visit(world, screen);
   const seen = [...state.seen, 'GET /api/standby'];
   const { paths } = (await (await page.request.get(`${world.url}/openapi.json`)).json()) as { paths: Record<string, object> };
   const uncovered = Object.keys(paths)
