@@ -38,6 +38,7 @@ async function watch(page: Page) {
     await openScreen(page, where, screen);
     await expect(page.locator('.shell')).toBeVisible();
     await settle();
+    await expect(page.getByRole('group', { name: 'Health' }).getByText('Checking')).toHaveCount(0);
   }
   return { state, settle, visit };
 }

@@ -109,7 +109,7 @@ test('on a secured cluster a user signs in and has only that user’s rights', a
   await page.keyboard.press('Escape');
   expect(await secure.cli('get-offsets', ['--topic', open])).toBe(`${open}:0:1\n`);
   await page.getByRole('link', { name: 'Overview' }).click();
-  await expect(page.getByRole('alert')).toContainText('CLUSTER_AUTHORIZATION_FAILED');
+  await expect(page.locator('.card', { hasText: 'Controller quorum' }).getByRole('alert')).toContainText('CLUSTER_AUTHORIZATION_FAILED');
   await checkScreen(page, 'overview-restricted');
   await page.getByRole('link', { name: 'Topics' }).first().click();
   await expect(page.getByRole('table', { name: 'Topics' }).getByRole('link')).toHaveText([open]);
