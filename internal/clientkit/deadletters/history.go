@@ -85,10 +85,12 @@ func (l *lane) watch() {
 		h.originals[s.age.offset] = nil
 		h.read.end = min(h.read.end, s.age.first)
 		// After partitions were added, the key's newer records are in another one.
-		if today := partitioner.Java.Partition(s.record.Key, len(l.target.Partitions)); today != l.Partition {
-			h.others[today] = 0
+		h.others[partitioner.Java.Partition(s.record.Key, len(l.target.Partitions))] = 0
+		if by, isDetected := l.target.placement.Detected(); isDetected {
+			h.others[by.Partition(s.record.Key, len(l.target.Partitions))] = 0
 		}
 	}
+	delete(h.others, l.Partition)
 	l.history = h
 }
 
