@@ -21,4 +21,5 @@
 //	flink_test.go          Flink's sink through kills of brokers and of the job
 //	flink_restore_test.go  Flink's source after a restore of its topic
 //	spring_test.go         Spring's transactions, retry topics and dead letters
+//	dead_letters_test.go   returning the letters of Connect, Streams, Spring and share groups
 package applications
