@@ -27,6 +27,7 @@ function startBroker(nodeDir: string, nodes: number): Child {
   const log = openSync(join(nodeDir, 'apache.log'), 'a');
   const topics = ['offsets.topic', 'transaction.state.log', 'share.coordinator.state.topic'];
   const settings = [
+    'listener.name.client.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;',
     ...topics.map((topic) => `${topic}.replication.factor=${nodes}`),
     ...topics.slice(1).map((topic) => `${topic}.min.isr=${Math.min(nodes, 2)}`),
   ];
