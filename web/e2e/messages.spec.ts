@@ -100,6 +100,8 @@ test('a live tail shows new records, and the form produces text, binary and Avro
   await expect(rows(page).first()).toContainText(/door\{"celsius":21\}Avro/);
   await open();
   await send('Hex', '00 ff 10');
+  await dialog.getByLabel('Write the value with this encoding anyway').check();
+  await send('Hex', '00 ff 10');
   await expect(rows(page).first()).toContainText(/null00ff10Hex/);
   await rows(page).last().click();
   await dialog.getByRole('button', { name: 'Produce again' }).click();
