@@ -1,3 +1,4 @@
+import { hasAdminListeners } from './apache';
 import { checkScreen, cli, createTopic, expect, produce, test, unique } from './harness';
 
 test('a topic is created, configured, grown, emptied and deleted', async ({ page }) => {
@@ -40,7 +41,7 @@ test('a topic is created, configured, grown, emptied and deleted', async ({ page
 
   await page.getByRole('link', { name: 'Retention' }).click();
   await expect(page.getByText('older than 2 h (retention.ms)')).toBeVisible();
-  await expect(page.getByRole('table', { name: 'Retention by partition' })).toContainText('retention.ms');
+  if (hasAdminListeners) await expect(page.getByRole('table', { name: 'Retention by partition' })).toContainText('retention.ms');
   await checkScreen(page, 'topic-retention');
   await page.goBack();
   await page.getByRole('button', { name: 'Reset retention.ms' }).click();
