@@ -92,6 +92,7 @@ const brokenWords = (page: Page) =>
   page.locator('.badge, .stat, .button, .tabs, th, dt, label').evaluateAll((labels) => {
     const found: string[] = [];
     for (const label of labels) {
+      if (label.getBoundingClientRect().width <= 1) continue; // it is only for screen readers
       for (const texts = document.createTreeWalker(label, NodeFilter.SHOW_TEXT); texts.nextNode();) {
         for (const { 0: word, index } of texts.currentNode.textContent!.matchAll(/(?<!\S)\p{L}+(?!\S)/gu)) {
           const range = new Range();
