@@ -143,7 +143,7 @@ export function Messages({ topic, partitions }: { topic: string; partitions: num
 }
 
 function Nothing({ scan, query }: { scan: Scan; query: Query }) {
-  if (scan.error) return <Empty title="No records were read" />;
+  if (scan.error) return null;
   if (query.from === 'live' && scan.last) {
     const omissions = omissionsOf(scan, query);
     if (omissions.length > 0) return <Empty title="Nothing so far among the records that could be examined">{omissions.join(' ')}</Empty>;

@@ -36,6 +36,7 @@ export function BrokersPage() {
   const health = useHealth();
   return (
     <Page title="Brokers" subtitle="A broker that is down is listed while it has replicas.">
+      <ErrorNotice error={health.error} />
       <Loaded query={useCluster()}>
         {({ brokers }) => (
           <Card flush>
@@ -74,7 +75,7 @@ export function BrokerPage() {
   const dirs = useGet<LogDir[]>(`${base}/log-dirs`, undefined, { every: 10_000 });
   return (
     <Page title={`Broker ${id}`} crumbs={[{ label: 'Brokers', to: '/brokers' }]} subtitle={<code>{broker?.address}</code>}>
-      <ErrorNotice error={cluster.error} />
+      <ErrorNotice error={cluster.error ?? health.error} />
       {presence && (
         <Stats>
           <Stat label="State" value={presence[0]} tone={presence[1]} />
