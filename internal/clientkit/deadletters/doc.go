@@ -6,8 +6,8 @@
 //  1. A letter and its entry in the ledger are written in one transaction.
 //  2. A transaction writes to the ledger first, and goes on only if nothing was written there since the ledger
 //     was read. So of two users one wins, and the other aborts before it has written a letter.
-//  3. A letter that is the state of its key is written only if the newest state of that key is written after it,
-//     or is the letter itself. If that cannot be decided, it is left out. Options lift either rule.
+//  3. A letter that is the state of a key or row is written only if it is established that nothing later in its origin
+//     affects that row, other than letters that are written after it. Options lift this rule.
 //  4. Only what a plan showed as ready is written, to its original partition, in its original order and with the
 //     current time.
 //  5. The origin is that of the stored letter. An edit cannot change it.
@@ -21,6 +21,9 @@
 //	plan.go     what happens to each letter
 //	target.go   an origin, and the records that it accepts
 //	changes.go  recognizing change events
-//	history.go  the records of a key that followed a letter
+//	keys.go     decoding keys, so that they can be compared
+//	order.go    which of two records is later
+//	history.go  searching an origin for the records that may affect its letters
+//	judge.go    whether those supersede a letter
 //	write.go    the transactions
 package deadletters

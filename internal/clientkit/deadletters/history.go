@@ -1,167 +1,192 @@
 package deadletters
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"fmt"
-	"hash/crc32"
-	"math"
-	"strconv"
+	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/partitioner"
-	"barnabas/internal/clientkit/recordtext/lookup"
-	"barnabas/internal/formats/registryclient"
 )
 
-// returnedHeader says where a returned record first was, so that it does not count as newer than it is.
-const returnedHeader = "__barnabas.returned"
+// maxSpellings bounds the encodings of one key that are told apart.
+const maxSpellings = 64
 
-// age orders the records of a partition by when their content was first written.
-type age struct{ first, offset int64 }
-
-func (a age) compare(b age) int {
-	return cmp.Or(cmp.Compare(a.first, b.first), cmp.Compare(a.offset, b.offset))
-}
-
-// markPrefix is the header's value without the offset. Applications pass headers on, so it fits only this content in
-// this partition.
-func (l *lane) markPrefix(key, value []byte) []byte {
-	sum := crc32.Update(crc32.ChecksumIEEE(key), crc32.IEEETable, value)
-	return fmt.Appendf(nil, "1:%s:%d:%08x:", idText(l.target.TopicID), l.Partition, sum)
-}
-
-func (l *lane) mark(s *Step) client.Header {
-	return client.Header{Key: returnedHeader, Value: strconv.AppendInt(l.markPrefix(s.record.Key, s.record.Value), s.age.first, 10)}
-}
-
-// ageOf returns the age of a record that is, or was, at an offset of the lane's partition.
-func (l *lane) ageOf(r *client.Record, offset int64) age {
-	if mark, found := lastHeader(r.Headers, returnedHeader); found {
-		text, fits := bytes.CutPrefix(mark, l.markPrefix(r.Key, r.Value))
-		if first, err := strconv.ParseUint(string(text), 10, 63); fits && err == nil && int64(first) < offset {
-			return age{first: int64(first), offset: offset}
-		}
-	}
-	return age{first: offset, offset: offset}
-}
-
-// identity returns a key without its schema id, which changes when the schema does.
-func identity(key []byte, headers []client.Header) []byte {
-	if claim, ok := lookup.Peek(registryclient.Place{Key: true, Headers: headers}, key); ok && !claim.Doubtful {
-		return claim.Payload
-	}
-	return key
-}
-
-// history is what an origin has for the keys of one lane's letters.
+// history is what an origin has for the rows of its letters.
 type history struct {
-	keys map[string]*keyHistory
-	// originals has the identity of the key at each letter's original offset, or nil while no record was found there.
-	originals map[int64][]byte
-	// read is what has been read of the lane's partition, and others the next offset of each other partition.
-	read   span
-	others map[int32]int64
+	// keys has the spellings of each letter's rowKey.text, by their bytes.
+	keys map[string]map[string]*spelling
+	// rows has the events whose former row is that of a letter without a key.
+	rows map[tableRow]trace
+	// tables is empty if no letter may be a change event.
+	tables map[tableShape]*tableHistory
+	// originals has nil for a letter's original offset while no record was found there.
+	originals  map[position]*original
+	partitions map[int32]*progress
 	// err is why the origin could not be read.
 	err error
 }
 
-type keyHistory struct {
-	newest      age
-	isTombstone bool // of the newest record
-	// elsewhere is the position of a record in the partition where the key belongs today, if that is another.
-	elsewhere string
+type (
+	tableRow   struct{ table, row string }
+	tableShape struct{ table, shape string }
+	position   struct {
+		partition int32
+		offset    int64
+	}
+)
+
+type original struct {
+	identity string
+	written  time.Time
 }
 
-// watch selects what follow reads.
-func (l *lane) watch() {
-	h := &history{keys: map[string]*keyHistory{}, originals: map[int64][]byte{}, read: span{end: math.MaxInt64}, others: map[int32]int64{}}
-	for _, s := range l.steps {
-		if !s.isWatched() {
-			continue
-		}
-		h.keys[s.identity()] = &keyHistory{}
-		h.originals[s.age.offset] = nil
-		h.read.end = min(h.read.end, s.age.first)
-		// After partitions were added, the key's newer records are in another one.
-		h.others[partitioner.Java.Partition(s.record.Key, len(l.target.Partitions))] = 0
-		if by, isDetected := l.target.placement.Detected(); isDetected {
-			h.others[by.Partition(s.record.Key, len(l.target.Partitions))] = 0
+// progress is what has been read of a partition.
+type progress struct {
+	span
+	followed bool
+	// oldest is the time of the first record that was read.
+	oldest time.Time
+}
+
+// spelling has the records whose keys have the same bytes.
+type spelling struct {
+	identity, table string
+	records         trace
+}
+
+// tableHistory has the records that may affect a row of one table, although they do not have the row's key.
+type tableHistory struct {
+	truncations trace
+	// unmatched are the changes of rows that cannot be identified by a key of this shape.
+	unmatched trace
+	// inserts and snapshots have no such key either.
+	inserts, snapshots trace
+}
+
+func newHistory() *history {
+	return &history{keys: map[string]map[string]*spelling{}, rows: map[tableRow]trace{}, tables: map[tableShape]*tableHistory{},
+		originals: map[position]*original{}, partitions: map[int32]*progress{}}
+}
+
+// watch adds a letter to those for which follow reads.
+func (t *target) watch(s *Step) {
+	h := t.history
+	h.originals[position{partition: s.ToPartition, offset: s.age.offset}] = nil
+	if s.record.Key != nil {
+		h.keys[s.key.text] = map[string]*spelling{}
+	} else if s.change.after != "" {
+		h.rows[tableRow{table: s.change.table, row: s.change.after}] = trace{}
+	}
+	if s.change.mayBeChange() && h.tables[s.tableShape()] == nil {
+		h.tables[s.tableShape()] = &tableHistory{truncations: trace{}, unmatched: trace{}, inserts: trace{}, snapshots: trace{}}
+	}
+	for partition := range int32(len(t.Partitions)) {
+		switch {
+		case partition == s.ToPartition:
+			h.readFrom(partition, s.age.first)
+		case s.mayChangeAnywhere(), t.isHome(s.record.Key, partition):
+			h.readFrom(partition, 0)
 		}
 	}
-	delete(h.others, l.Partition)
-	l.history = h
+}
+
+func (h *history) readFrom(partition int32, offset int64) {
+	if h.partitions[partition] == nil {
+		h.partitions[partition] = &progress{span: span{end: offset}}
+	}
+	h.partitions[partition].end = min(h.partitions[partition].end, offset)
+}
+
+// isHome reports whether a key is written to a partition today, which may not be so before partitions were added.
+func (t *target) isHome(key []byte, partition int32) bool {
+	by, isDetected := t.placement.Detected()
+	return partitioner.Java.Partition(key, len(t.Partitions)) == partition || (isDetected && by.Partition(key, len(t.Partitions)) == partition)
 }
 
 // follow reads what the origin has received since the last call.
-func (l *lane) follow(ctx context.Context, m *Mailbox) {
-	h := l.history
-	if len(h.keys) == 0 || h.err != nil {
-		return
-	}
-	isFirst := !l.followed
-	read, err := m.scan(ctx, l.TopicPartition, h.read.end, l.note)
-	h.read.end = read.end
-	if isFirst { // what is deleted later has been seen
-		h.read.start = read.start
-	}
-	l.followed = true
-	h.err = err
-	for partition, next := range h.others {
+func (t *target) follow(ctx context.Context, m *Mailbox) {
+	h := t.history
+	for _, partition := range sorting.Keys(h.partitions) {
 		if h.err != nil {
 			return
 		}
-		read, h.err = m.scan(ctx, client.TopicPartition{Topic: l.Topic, Partition: partition}, next, l.note)
-		h.others[partition] = read.end
+		p := h.partitions[partition]
+		var read span
+		read, h.err = m.scan(ctx, client.TopicPartition{Topic: *t.Topic, Partition: partition}, p.end, func(r *client.Record) error {
+			if p.oldest.IsZero() {
+				p.oldest = r.Timestamp
+			}
+			t.note(ctx, r)
+			return nil
+		})
+		if !p.followed || read.start > p.end { // what is deleted after it was read does not matter
+			p.start = read.start
+		}
+		p.end = read.end
+		p.followed = true
 	}
 }
 
-func (l *lane) note(r *client.Record) error {
-	key := identity(r.Key, r.Headers)
-	if _, wanted := l.history.originals[r.Offset]; wanted && r.Partition == l.Partition {
-		l.history.originals[r.Offset] = append([]byte{}, key...)
+func (t *target) note(ctx context.Context, r *client.Record) {
+	h := t.history
+	place := position{partition: r.Partition, offset: r.Offset}
+	if _, wanted := h.originals[place]; wanted {
+		h.originals[place] = &original{identity: string(identity(r.Key, r.Headers)), written: r.Timestamp}
 	}
-	known := l.history.keys[string(key)]
-	switch {
-	case known == nil || r.Key == nil:
-	case r.Partition != l.Partition:
-		known.elsewhere = fmt.Sprintf("offset %d of partition %d", r.Offset, r.Partition)
-	default:
-		if found := l.ageOf(r, r.Offset); found.compare(known.newest) > 0 {
-			known.newest = found
-			known.isTombstone = r.Value == nil
+	var c change
+	if len(h.tables) > 0 {
+		c = readChange(ctx, t.decoder, r)
+	}
+	key := readKey(ctx, t.decoder, r)
+	at := sighting{partition: r.Partition, age: t.ageOf(r, r.Partition, r.Offset), clocks: c.clocks, isDeletion: c.meaning == deletion, isTombstone: r.Value == nil}
+	if spellings := h.keys[key.text]; spellings != nil && r.Key != nil {
+		spellingOf(spellings, r, c.table).records.add(at)
+	}
+	if replaced := h.rows[tableRow{table: c.table, row: c.before}]; replaced != nil {
+		replaced.add(at)
+	}
+	if !c.mayBeChange() || at.isTombstone { // a tombstone names no table, and follows a delete that does
+		return
+	}
+	for of, table := range h.tables {
+		if kind := table.traceFor(of, &c, key); kind != nil {
+			kind.add(at)
 		}
 	}
-	return nil
 }
 
-// judge says whether the newest of a key's letters is the newest state of that key.
-func (l *lane) judge(s *Step) (State, string) {
-	h := l.history
-	known := h.keys[s.identity()]
-	original := h.originals[s.age.offset]
-	// A sink may ignore the tombstone that follows a delete, so it still needs the delete.
-	isRepeated := s.meaning == deletion && !s.Edited && known.isTombstone
-	switch {
-	case original != nil && !bytes.Equal(original, identity(s.letter.Key, s.letter.Headers)):
-		return Undecided, fmt.Sprintf("offset %d of %s has another key, so the topic may have been created again", s.age.offset, l.TopicPartition)
-	case known.newest.compare(s.age) > 0 && !isRepeated:
-		return Superseded, fmt.Sprintf("its key has a newer record at offset %d", known.newest.offset)
-	case known.elsewhere != "":
-		return Superseded, "its key now belongs in another partition, and has a record at " + known.elsewhere
-	case h.err != nil:
-		return Undecided, fmt.Sprintf("%s cannot be searched for newer records of its key: %v", l.Topic, h.err)
-	case original != nil, isRepeated:
-		return Ready, ""
-	case s.age.offset < h.read.start-1:
-		return Undecided, fmt.Sprintf("the records that followed it in %s have been deleted", l.TopicPartition)
-	case s.age.offset < h.read.start:
-		return Ready, ""
-	case s.age.offset >= h.read.end || !l.target.isCompacted():
-		return Undecided, fmt.Sprintf("%s has no committed record at its offset %d", l.TopicPartition, s.age.offset)
-	case s.letter.Value == nil && s.record.Value == nil: // compaction removes a tombstone that is the newest state
-		return Ready, ""
+func spellingOf(spellings map[string]*spelling, r *client.Record, table string) *spelling {
+	name := string(r.Key)
+	if spellings[name] == nil && len(spellings) >= maxSpellings { // the rest share one that is of no table
+		name = ""
+		table = ""
 	}
-	return Superseded, "compaction has removed its original, so its key was deleted later"
+	if spellings[name] == nil {
+		spellings[name] = &spelling{identity: string(identity(r.Key, r.Headers)), records: trace{}}
+	}
+	found := spellings[name]
+	found.table = cmp.Or(table, found.table)
+	return found
+}
+
+// traceFor returns nil for a change that is of another table, or whose key says which row it affects.
+func (t *tableHistory) traceFor(of tableShape, c *change, key rowKey) trace {
+	areNamed := c.table != "" && of.table != ""
+	switch {
+	case areNamed && c.table != of.table:
+		return nil
+	case c.meaning == truncation && areNamed:
+		return t.truncations
+	case c.meaning == truncation:
+		return t.unmatched
+	case key.shape != "" && key.shape == of.shape:
+		return nil
+	case c.op == "c":
+		return t.inserts
+	case c.op == "r" && key.shape == of.shape:
+		return t.snapshots
+	}
+	return t.unmatched
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -19,7 +20,7 @@ type State string
 const (
 	Ready      State = "ready"
 	Earlier    State = "earlier"    // it was returned before
-	Superseded State = "superseded" // its key has a newer record
+	Superseded State = "superseded" // a newer record has replaced or removed its row
 	Undecided  State = "undecided"  // it may be superseded
 	Misencoded State = "misencoded" // it has no schema, unlike its origin's records
 	Refused    State = "refused"    // it cannot be written
@@ -58,14 +59,31 @@ type Step struct {
 	letter *client.Record
 	record client.ProducerRecord
 	// age is negative if the headers do not locate the original.
-	age     age
+	age    age
+	key    rowKey
+	change change
+	// meaning is that of the change, or state for any record of a compacted topic.
 	meaning meaning
 	// doubt, if not nil, is why an event may be a state.
 	doubt error
 }
 
-// Key returns the key that is written.
-func (s *Step) Key() []byte { return s.record.Key }
+// Key returns the key that is written, decoded and without its schema if that is possible.
+func (s *Step) Key() []byte {
+	if json.Valid([]byte(s.key.text)) {
+		return []byte(s.key.text)
+	}
+	_, payload := unwrap(s.record.Key)
+	return payload
+}
+
+func (s *Step) tableShape() tableShape { return tableShape{table: s.change.table, shape: s.key.shape} }
+
+// mayChangeAnywhere reports whether any partition may have a record that affects the letter: a truncation, a change
+// without a key, or its key with another schema.
+func (s *Step) mayChangeAnywhere() bool {
+	return s.change.mayBeChange() || s.key.text != string(s.record.Key)
+}
 
 func (s *Step) identity() string { return string(identity(s.record.Key, s.record.Headers)) }
 
@@ -73,9 +91,12 @@ func (s *Step) hasNewKey() bool {
 	return s.identity() != string(identity(s.letter.Key, s.letter.Headers))
 }
 
-// mayBeState reports whether a newer record of the letter's key would matter.
+// mayBeState reports whether a newer record would matter.
 func (s *Step) mayBeState() bool {
-	return s.record.Key != nil && (s.meaning != event || s.doubt != nil)
+	if s.record.Key == nil {
+		return s.record.Value != nil && s.change.mayBeChange()
+	}
+	return s.meaning != event || s.doubt != nil
 }
 
 func (s *Step) isWatched() bool { return s.State == Ready && s.mayBeState() && s.age.offset >= 0 }
@@ -83,10 +104,8 @@ func (s *Step) isWatched() bool { return s.State == Ready && s.mayBeState() && s
 // lane holds the letters for one partition, in their original order.
 type lane struct {
 	client.TopicPartition
-	target   *target
-	steps    []*Step
-	history  *history
-	followed bool
+	target *target
+	steps  []*Step
 }
 
 // Plan says what happens to some letters. It is valid until its Mailbox is closed.
@@ -111,13 +130,14 @@ func (m *Mailbox) Plan(ctx context.Context, letters []Letter, options Options) (
 		}
 		p.Steps = append(p.Steps, step)
 	}
+	for _, name := range sorting.Keys(p.targets) {
+		p.targets[name].follow(ctx, m)
+	}
 	for _, at := range adminops.SortedPartitions(p.lanes) {
 		l := p.lanes[at]
 		sorting.SortFunc(l.steps, func(a, b *Step) int {
 			return cmp.Or(a.age.compare(b.age), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Offset, b.Offset))
 		})
-		l.watch()
-		l.follow(ctx, m)
 		p.decide(l)
 	}
 	return p, nil
@@ -178,10 +198,11 @@ func (p *Plan) addToLane(s *Step, to *target, from origin) {
 	l.steps = append(l.steps, s)
 	s.age = age{first: -1, offset: -1}
 	if from.partition == s.ToPartition && from.offset >= 0 {
-		s.age = l.ageOf(s.letter, from.offset)
+		s.age = to.ageOf(s.letter, from.partition, from.offset)
 	}
 	if s.isWatched() { // in front, because the order of unwrapped change events must stay the last header
-		s.record.Headers = slices.Insert(s.record.Headers, 0, l.mark(s))
+		s.record.Headers = slices.Insert(s.record.Headers, 0, to.mark(s))
+		to.watch(s)
 	}
 }
 
@@ -201,7 +222,7 @@ func (p *Plan) object(s *Step, why State, reason string) {
 // decide leaves out those of a lane's ready letters that were returned or superseded. The letters of a key share the
 // fate of the newest one, which is written last.
 func (p *Plan) decide(l *lane) {
-	newest := map[string]*Step{}
+	newest := map[tableRow]*Step{}
 	for _, s := range slices.Backward(l.steps) {
 		switch {
 		case s.State != Ready:
@@ -212,8 +233,13 @@ func (p *Plan) decide(l *lane) {
 		case !s.mayBeState():
 		case s.age.offset < 0:
 			p.object(s, Undecided, "it has no original offset in this partition, so newer records of its key cannot be told from older ones")
+		case s.record.Key == nil:
+			p.decideState(l, s, s)
 		default:
-			key := s.identity()
+			key := tableRow{table: s.change.table, row: s.key.text}
+			if key.table == "" { // equal keys with different schemas may be of different tables
+				key.row = s.identity()
+			}
 			newest[key] = cmp.Or(newest[key], s)
 			p.decideState(l, s, newest[key])
 		}
@@ -221,12 +247,12 @@ func (p *Plan) decide(l *lane) {
 }
 
 func (p *Plan) decideState(l *lane, s, newest *Step) {
-	switch verdict, reason := l.judge(newest); {
-	case verdict == Ready:
+	switch v := l.target.judge(s, newest); {
+	case v == verdict{}:
 	case s.meaning != event:
-		p.object(s, verdict, reason)
+		p.object(s, v.state, v.reason)
 	default:
-		p.object(s, Undecided, fmt.Sprintf("%s, and %v", reason, s.doubt))
+		p.object(s, Undecided, fmt.Sprintf("%s, and %v", v.reason, s.doubt))
 	}
 }
 

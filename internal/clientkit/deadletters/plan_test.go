@@ -121,6 +121,7 @@ func TestOnlyChangeEventsAreSupersededWithoutCompaction(t *testing.T) {
 		headers      []string
 		want         State
 	}{
+		{value: `{"source":{},"op":"t"}`, later: update, want: Undecided},
 		{value: update, later: update, want: Superseded},
 		{value: update, later: "null", want: Superseded},
 		{value: removal, later: update, want: Superseded},
@@ -134,7 +135,6 @@ func TestOnlyChangeEventsAreSupersededWithoutCompaction(t *testing.T) {
 		{value: "{}", later: "{}", headers: []string{"__debezium.context.taskId", "0"}, want: Superseded},
 		{value: "{}", later: "{}", headers: []string{"__debezium.context.taskId", "0", "id", "of an outbox"}, want: Ready},
 		{value: `{"op":"u"}`, later: "{}", want: Ready},
-		{value: `{"source":{},"op":"t"}`, later: update, want: Undecided},
 		{value: "\x00\x00\x00\x00\x01\x14some words", later: "{}", want: Undecided},
 	} {
 		key := string(rune('a' + i))
@@ -172,9 +172,11 @@ func TestALetterWhoseOriginalWasCompactedAwayIsSuperseded(t *testing.T) {
 	for policy, want := range map[string]State{"compact": Superseded, "delete": Undecided} {
 		letter := &client.Record{Key: []byte("k"), Value: []byte("v")}
 		s := &Step{letter: letter, record: client.ProducerRecord{Key: letter.Key, Value: letter.Value}, age: age{first: 3, offset: 3}}
-		l := &lane{target: &target{config: map[string]string{"cleanup.policy": policy}}, history: &history{keys: map[string]*keyHistory{"k": {}}, read: span{end: 9}}}
-		if got, reason := l.judge(s); got != want {
-			t.Errorf("%s: %s: %s", policy, got, reason)
+		to := &target{config: map[string]string{"cleanup.policy": policy}, history: newHistory()}
+		to.Topic = new("origin")
+		to.history.readFrom(0, 9)
+		if got := to.judge(s, s); got.state != want {
+			t.Errorf("%s: %s: %s", policy, got.state, got.reason)
 		}
 	}
 }

@@ -35,6 +35,7 @@ type target struct {
 	schemas   topicfit.Schemas
 	placement *topicfit.Placement
 	decoder   *recordtext.Decoder
+	history   *history
 }
 
 // target looks up a topic that a header names. It fails only for a reason that is not the topic's.
@@ -46,7 +47,7 @@ func (p *Plan) target(ctx context.Context, name string) (*target, error) {
 		return nil, adminops.Refuse(kerr.InvalidRequest, "The letters came from more than %d topics. Select fewer.", maxTargets)
 	}
 	topic, err := p.mailbox.describe(ctx, name)
-	t := &target{MetadataResponseTopic: topic}
+	t := &target{MetadataResponseTopic: topic, history: newHistory()}
 	switch {
 	case errors.Is(err, client.ErrUnknownTopic):
 		t.problem = fmt.Errorf("its headers name the topic %.249q, which does not exist", name)
@@ -129,11 +130,14 @@ func (t *target) partitionOf(s *Step, from origin) (int32, error) {
 func (t *target) classify(ctx context.Context, s *Step) {
 	original := *s.letter
 	original.Topic = *t.Topic // whose subjects decide about data that may be an integer
-	s.meaning, s.doubt = meaningOf(ctx, t.decoder, &original)
-	if s.meaning == event && s.Edited { // the letter may have been too damaged to tell
-		edited := client.Record{Topic: *t.Topic, Key: s.record.Key, Value: s.record.Value, Headers: s.record.Headers}
-		s.meaning, s.doubt = meaningOf(ctx, t.decoder, &edited)
+	written := client.Record{Topic: *t.Topic, Key: s.record.Key, Value: s.record.Value, Headers: s.record.Headers}
+	s.key = readKey(ctx, t.decoder, &written)
+	s.change = readChange(ctx, t.decoder, &original)
+	if s.change.meaning == event && s.Edited { // the letter may have been too damaged to tell
+		s.change = readChange(ctx, t.decoder, &written)
 	}
+	s.meaning = s.change.meaning
+	s.doubt = s.change.unreadable
 	switch {
 	case s.meaning != event:
 	case t.isCompacted():

@@ -131,7 +131,7 @@ func (w *writer) writeLane(ctx context.Context, l *lane) error {
 		if err := m.readLedger(ctx); err != nil {
 			return m.ledger.explain(err)
 		}
-		l.follow(ctx, m)
+		l.target.follow(ctx, m)
 		w.plan.decide(l)
 		if err := w.commit(ctx, l.ready()); !errors.Is(err, errOvertaken) {
 			return err
