@@ -32,8 +32,10 @@ func (r *rig) capture(topic string, place int, e captured) *client.Record {
 func TestAChangeEventIsReturnedOnlyIfNothingLaterAffectsItsRow(t *testing.T) {
 	const int32s, int64s, long, fine = `"type":"int32"`, `"type":"int64"`, `{"id":1,"v":"toolong"}`, `{"id":1,"v":"ok"}`
 	const decimals = `"type":"bytes","name":"org.apache.kafka.connect.data.Decimal","parameters":{"scale":"%d"}`
-	one, wideOne := keyOf("q", int32s, "1"), keyOf("q", int64s, "1")
-	insert, keyless := captured{key: one, op: "c", after: long}, captured{op: "c", after: long}
+	one := keyOf("q", int32s, "1")
+	wideOne := keyOf("q", int64s, "1")
+	insert := captured{key: one, op: "c", after: long}
+	keyless := captured{op: "c", after: long}
 	cases := map[string]struct {
 		earlier []captured
 		letter  captured

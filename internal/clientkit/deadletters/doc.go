@@ -18,6 +18,7 @@
 //	mailbox.go  a dead-letter topic, and its clients
 //	scan.go     reading a partition to its end
 //	ledger.go   the stored set of returned letters
+//	rights.go   the error for a missing right
 //	plan.go     what happens to each letter
 //	target.go   an origin, and the records that it accepts
 //	changes.go  recognizing change events

@@ -77,9 +77,13 @@ func ledgerName(mailbox string) string {
 }
 
 func (l *ledger) explain(err error) error {
-	if errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.TransactionalIDAuthorizationFailed) {
-		return fmt.Errorf("returning letters needs the rights to create, read and write the topic %[1]s, which records them, "+
-			"and to write with transactional ids that begin with %[1]s: %[2]w", l.topic, err)
+	switch {
+	case errors.Is(err, kerr.TopicAuthorizationFailed):
+		return &RightError{cause: err, need: "the rights to create, read and write the topic " + l.topic + ", which records them",
+			options: "--allow create,read,write --topic " + l.topic}
+	case errors.Is(err, kerr.TransactionalIDAuthorizationFailed):
+		return &RightError{cause: err, need: "the right to write with transactional ids that begin with " + l.topic,
+			options: "--allow write --transactional-id " + l.topic + " --prefixed"}
 	}
 	return fmt.Errorf("the topic %s, which records the returned letters: %w", l.topic, err)
 }

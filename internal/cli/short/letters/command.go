@@ -6,6 +6,7 @@
 //	clients.go    the clients of the selected cluster
 //	selection.go  the letters that a command line names
 //	edits.go      edited JSON lines
+//	rights.go     the hint for a missing right
 //	report.go     the preview, the result and the exit code
 package letters
 
@@ -41,7 +42,7 @@ func listCommand() short.Command {
 		Args:     args(),
 		Options:  options(),
 		Uses:     short.Cluster | short.Registry | short.JSON,
-		Run:      withPlan(list),
+		Run:      withGrantHint(withPlan(list)),
 	}
 }
 
@@ -58,7 +59,7 @@ func returnCommand() short.Command {
 		Args:    args(),
 		Options: options(),
 		Uses:    short.Cluster | short.Registry | short.JSON | short.Confirmation,
-		Run:     withPlan(returnLetters),
+		Run:     withGrantHint(withPlan(returnLetters)),
 	}
 }
 

@@ -2,6 +2,8 @@ package scenarios
 
 import (
 	"fmt"
+	"os"
+	"regexp"
 	"testing"
 
 	"barnabas/client"
@@ -68,9 +70,49 @@ func TestATeamReturnsLettersWithTheRightsOnItsPrefix(t *testing.T) {
 	s.piping("tea=1\nrum=2\ntea=3\n").expect(0, "produce t-prices --key-separator =")
 	s.deadLetter("t-dead", "t-prices", 0, "tea", "1")
 	s.deadLetter("t-dead", "t-prices", 1, "rum", "2")
-	tom.expect(short.ExitFailed, "dead-letters return t-dead -y", "transactional ids that begin with t-dead.returned")
-	s.expect(0, "acl create tom --allow write --transactional-id t- --prefixed")
+	const grant = "acl create tom --allow write --transactional-id t-dead.returned --prefixed"
+	tom.expect(short.ExitFailed, "dead-letters return t-dead -y", "transactional ids that begin with t-dead.returned", "barnabas "+grant, "!--command-config")
+	s.expect(0, grant)
 	tom.await(short.ExitFailed, "dead-letters return t-dead -y", "so it may be compacted", "1 returned, 1 undecided")
+}
+
+func TestTheTeamOfTheQuickStartReturnsItsLetters(t *testing.T) {
+	page, err := os.ReadFile("../../../../docs/security/quickstart.md")
+	stopOnError(t, err)
+	s := startSecured(t)
+	s.expect(0, "topic create shop.dead shop.orders -p 1")
+	s.expect(0, "user create shop --password p")
+	s.expect(0, regexp.MustCompile(`acl create shop --allow all .*`).FindString(string(page)))
+	shop := s.as("SCRAM-SHA-512", "shop", "p")
+	shop.await(0, "dead-letters list shop.dead")
+	s.deadLetter("shop.dead", "shop.orders", 0, "tea", "1")
+	shop.expect(0, "dead-letters return shop.dead -y", "1 returned")
+}
+
+func TestKeysAreComparedAsTheirSchemasDecodeThem(t *testing.T) {
+	s := start(t)
+	url, _ := registrytest.Start(t, s.address)
+	s.login = []string{"-X", "schema.registry.url=" + url}
+	s.expect(0, "topic create k-rows k-dead -p 1")
+	s.await(0, "topic describe k-rows k-dead")
+	producer, err := client.NewProducer(client.Properties{"bootstrap.servers": s.address})
+	stopOnError(t, err)
+	send := func(topic, key, op string, headers ...client.Header) {
+		value := fmt.Appendf(nil, `{"source":{"table":"q"},"op":%q}`, op)
+		_, err := producer.SendSync(testwait.Context(t), client.ProducerRecord{Topic: topic, Key: []byte(key), Value: value, Headers: headers})
+		stopOnError(t, err)
+	}
+	const key, id, shop = `{"type":"record","name":"Key","fields":[%s,%s]}`, `{"name":"id","type":"long"}`, `{"name":"shop","type":"int"}`
+	s.piping(fmt.Sprintf(key, id, shop)).expect(0, "schema register k-rows-key - --type avro")
+	s.piping(fmt.Sprintf(key, shop, id)).expect(0, "schema register k-rows-key - --type avro")
+	for offset, key := range []string{"\x00\x00\x00\x00\x01\x02\x0e", "\x00\x00\x00\x00\x01\x04\x0e"} {
+		send("k-rows", key, "c")
+		send("k-dead", key, "c", client.Header{Key: "dead-letter-topic", Value: []byte("k-rows")},
+			client.Header{Key: "dead-letter-partition", Value: []byte("0")}, client.Header{Key: "dead-letter-offset", Value: fmt.Append(nil, offset)})
+	}
+	send("k-rows", "\x00\x00\x00\x00\x02\x0e\x02", "u")
+	stopOnError(t, producer.Close())
+	s.expect(0, "dead-letters list k-dead", `{"id":1,"shop":7} k-rows 0 superseded`, `{"id":2,"shop":7} k-rows 0 ready`)
 }
 
 // createLetter makes a topic whose only record is a dead letter for the topic with the suffix -origin.
