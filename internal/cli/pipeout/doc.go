@@ -7,8 +7,12 @@
 // timing is involved, so the reader may be as slow as it likes.
 //
 // A program that reads ahead of its work, such as cat in the middle of a pipeline, counts as having taken the output.
+// So would produce, which therefore uses a Reader. On Linux the two ends recognize each other, and the Reader takes
+// the last byte only after its caller has stored the lines.
 //
 //	writer.go          keeping back the last byte
+//	reader.go          leaving that byte in the pipe
+//	role*.go           how the two ends recognize each other, and the system calls of a Reader
 //	drain_unix.go      waiting until a pipe is empty
 //	unread_*.go        the bytes in a pipe, on each Unix
 //	drain_windows.go   the wait on Windows

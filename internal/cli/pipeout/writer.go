@@ -16,6 +16,9 @@ const interruptGrace = time.Second
 // five minutes, a reader that needs a second for each record would lose the group, and get the same records for ever.
 const MaxPollIntervalMs = "3600000"
 
+// errOpenLine is the failure for output that a Reader's command cannot store before more of it arrives.
+var errOpenLine = errors.New("the output does not end a line, so produce cannot store it before the group commits; use -o json")
+
 // Writer is the output of a consumer that commits. It passes on unchanged what does not go to a pipe. It is not
 // safe for concurrent use.
 type Writer struct {
@@ -28,20 +31,26 @@ type Writer struct {
 // New returns a Writer to out. Its output is complete only after Confirm.
 func New(out io.Writer) *Writer {
 	w := &Writer{out: out}
-	if IsPipe(out) {
-		w.pipe = out.(pipe)
+	if p, ok := asPipe(out); ok {
+		w.pipe = p
+		_ = announce(p, committingWriter) // it fails if the system has no such locks, or another writer has this one
 	}
 	return w
 }
 
 // IsPipe reports whether a Writer to out waits for its reader.
 func IsPipe(out io.Writer) bool {
-	p, ok := out.(pipe)
+	_, ok := asPipe(out)
+	return ok
+}
+
+func asPipe(stream any) (pipe, bool) {
+	p, ok := stream.(pipe)
 	if !ok {
-		return false
+		return nil, false
 	}
 	info, err := p.Stat()
-	return err == nil && info.Mode()&fs.ModeNamedPipe != 0
+	return p, err == nil && info.Mode()&fs.ModeNamedPipe != 0
 }
 
 // Write implements io.Writer.
@@ -79,6 +88,9 @@ func (w *Writer) Confirm(ctx context.Context) error {
 		return w.err
 	}
 	err := w.awaitReader(ctx)
+	if err == nil && w.held[0] != '\n' && isAnnounced(w.pipe, storingReader) {
+		err = errOpenLine
+	}
 	err = cmp.Or(err, w.release()) // also after an interrupt, so that the last line is whole
 	if err == nil {
 		err = w.awaitReader(ctx)

@@ -17,6 +17,7 @@
 //	json_check.go   recognizing JSON in text
 //	write.go        a record as a JSON line
 //	read.go         a JSON line, or a line of text, as a record
+//	source_size.go  the size of the topic that a line comes from
 //	spelling.go     the JSON that tools pass on unchanged
 //	stored.go       the stored bytes in a line
 //	edits.go        the rule for an edited line

@@ -33,7 +33,9 @@ type line struct {
 	Topic     string `json:"topic"`
 	Partition *int32 `json:"partition"`
 	Offset    *int64 `json:"offset"`
-	Timestamp *int64 `json:"timestamp"`
+	// SourcePartitions is no part of the record.
+	SourcePartitions int    `json:"sourcePartitions"`
+	Timestamp        *int64 `json:"timestamp"`
 
 	Key           json.RawMessage `json:"key"`
 	KeyFormat     string          `json:"keyFormat"`

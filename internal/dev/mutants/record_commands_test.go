@@ -99,6 +99,14 @@ var recordCommandFaults = []fault{
 		test:      "TestAGroupCommitsOnlyWhatTheReaderOfItsPipeHasTaken",
 	},
 	{
+		name:      "failed_line_confirmed",
+		invariant: produceDir + " 4",
+		file:      produceDir + "/sender.go",
+		is:        "if s.failures.total() > 0 {",
+		becomes:   "if s.failures.total() > 0 && !PLANTED {",
+		test:      "TestAGroupCommitsOnlyWhatProduceHasStored",
+	},
+	{
 		name:      "unsuitable_record_sent",
 		invariant: produceDir + " 3",
 		file:      produceDir + "/parser.go",

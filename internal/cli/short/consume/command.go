@@ -21,7 +21,7 @@ func Command() short.Command {
 		About: "print the records of a topic",
 		Help: "Reads a topic from its start to its end, and prints each value on a line. Avro, Protobuf, JSON Schema and MessagePack are shown as JSON, " +
 			"and other binary data as hex. With -o json, a line has the whole record, and barnabas produce reads it without loss.\n\n" +
-			"In a pipe or a file, it stops before a value that it would print as null, as hex digits or with escapes, unless -o or --template chooses the output.",
+			"In a pipe or a file, it stops before a value that it would print as null or as hex digits, and in a pipe to produce also before escapes, unless -o or --template chooses the output.",
 		Examples: []string{
 			"barnabas consume orders --last 10",
 			"barnabas consume orders --since 10m --follow",
@@ -112,6 +112,13 @@ func run(c *short.Call) error {
 		return err
 	}
 	p.period = times
+	if p.json != nil {
+		described, err := admin.DescribeTopics(c.Context, s.topic)
+		if err != nil {
+			return err
+		}
+		p.json.partitions = max(len(described[s.topic].Partitions), 1)
+	}
 	err = printSpans(c, s, p, wanted, spans)
 	return errors.Join(err, p.finish())
 }

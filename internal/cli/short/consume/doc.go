@@ -8,6 +8,7 @@
 //     reader if the output is a pipe.
 //  3. If text that is not the stored bytes goes to a file or a pipe, a warning names the first such record. Unless
 //     an option has chosen the text, the output ends before a placeholder, such as null for a tombstone.
+//     Escapes count as one only in a pipe to produce.
 //  4. A record that existed at the start is printed only if its timestamp is in the period. One that arrives
 //     during --follow is printed whatever its timestamp.
 //  5. Memory does not depend on the size of the topic, its compression or its partitions. The records in memory
@@ -25,5 +26,6 @@
 //	memory.go        the limits of memory
 //	printer.go       the filter, the output and the warnings
 //	template.go      the format of --template
+//	source_size.go   the size of the topic in JSON lines
 //	stand_in.go      noticing text that is not the stored bytes
 package consume

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"sync"
 
 	"barnabas/client"
 	"barnabas/internal/cli/pipeout"
@@ -11,6 +12,7 @@ import (
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/expression"
+	"barnabas/internal/clientkit/partitioner"
 	"barnabas/internal/clientkit/recordline"
 	"barnabas/internal/clientkit/recordtext"
 	"barnabas/internal/formats/registryclient"
@@ -27,6 +29,7 @@ type printer struct {
 	period      *period
 	filter      *expression.Program // nil for all records
 	format      func(dst []byte, c *recordtext.Candidate) []byte
+	json        *jsonLines // nil for other formats
 	lineEnd     string
 	left        int64 // records to print
 
@@ -48,6 +51,7 @@ func newPrinter(c *short.Call) (_ *printer, err error) {
 	p := &printer{IO: c.IO, lineEnd: "\n", left: math.MaxInt64}
 	p.standIns.searching = !progress.IsTerminal(c.Stdout)
 	p.standIns.refuses = !c.Has("output") && !c.Has("template") && c.Get("value-format") == "auto"
+	p.standIns.mayBeStored = sync.OnceValue(func() bool { return pipeout.MayBeStored(c.Stdout) })
 	if c.Has("group") {
 		p.confirming = pipeout.New(c.Stdout)
 		p.Stdout = p.confirming
@@ -72,7 +76,8 @@ func newPrinter(c *short.Call) (_ *printer, err error) {
 		}
 		p.useTemplate(t)
 	case c.Get("output") == "json":
-		p.format = new(recordline.Writer).Append
+		p.json = &jsonLines{fitting: partitioner.All()}
+		p.format = p.json.append
 	case c.Get("output") == "raw" && progress.IsTerminal(c.Stdout):
 		return nil, short.Usagef("-o raw does not escape control codes; redirect the output to a file")
 	case c.Get("output") == "raw":

@@ -15,6 +15,8 @@ type standIns struct {
 	searching bool
 	// refuses is set unless an option has chosen the text.
 	refuses bool
+	// mayBeStored reports whether the reader may be produce.
+	mayBeStored func() bool
 	// placeholder describes a stand-in that is refused. Decoded data is none, since it still says what is stored.
 	placeholder string
 	// found completes a sentence about the record with the first other stand-in. The printer clears it.
@@ -28,7 +30,7 @@ func (s *standIns) appendText(dst []byte, part string, d recordtext.Decoded, sto
 	dst = recordline.AppendText(dst, d)
 	switch {
 	case !s.searching, d.Format != "null" && bytes.Equal(dst[start:], stored):
-	case s.refuses && isPlaceholder(d.Format, stored):
+	case s.refuses && s.isPlaceholder(d.Format, stored):
 		s.placeholder = describeStandIn(d.Format)
 	case !s.hasNoted:
 		s.note("has " + part + " that is " + describeStandIn(d.Format))
@@ -36,9 +38,10 @@ func (s *standIns) appendText(dst []byte, part string, d recordtext.Decoded, sto
 	return dst
 }
 
-// isPlaceholder is for text that differs from the stored bytes. JSON means the same on one line.
-func isPlaceholder(format string, stored []byte) bool {
-	return format == "null" || format == "hex" || (format == "text" && !json.Valid(stored))
+// isPlaceholder is for text that differs from the stored bytes. JSON means the same on one line, and escapes
+// harm only a reader that stores them.
+func (s *standIns) isPlaceholder(format string, stored []byte) bool {
+	return format == "null" || format == "hex" || (format == "text" && !json.Valid(stored) && s.mayBeStored())
 }
 
 // checkLine notes a blank line, which produce skips, or with -Z takes for a tombstone if it is empty.

@@ -1,10 +1,10 @@
 package produce
 
 import (
-	"io"
 	"os"
 
 	"barnabas/internal/base/textfile"
+	"barnabas/internal/cli/pipeout"
 	"barnabas/internal/cli/progress"
 	"barnabas/internal/cli/short"
 	"barnabas/internal/clientkit/partitioner"
@@ -57,6 +57,16 @@ func Command() short.Command {
 }
 
 func run(c *short.Call) error {
+	input := c.Stdin
+	if len(c.Args) > 1 && c.Args[1] != "-" {
+		file, err := os.Open(c.Args[1])
+		if err != nil {
+			return short.WithExit(short.ExitUsage, err)
+		}
+		defer func() { _ = file.Close() }() // nothing was written
+		input = file
+	}
+	reader := pipeout.NewReader(input) // early, because the writer of a pipe waits only briefly for its announcement
 	p, err := newParser(c)
 	if err != nil {
 		return err
@@ -68,15 +78,6 @@ func run(c *short.Call) error {
 		}
 		defer p.reader.Source.Close()
 	}
-	input := c.Stdin
-	if len(c.Args) > 1 && c.Args[1] != "-" {
-		file, err := os.Open(c.Args[1])
-		if err != nil {
-			return short.WithExit(short.ExitUsage, err)
-		}
-		defer func() { _ = file.Close() }() // nothing was written
-		input = file
-	}
 	p.target, err = findTarget(c, p.reader)
 	if err != nil {
 		return err
@@ -84,22 +85,22 @@ func run(c *short.Call) error {
 	if p.partition != nil && int(*p.partition) >= p.target.partitions {
 		return short.NotFoundf("the topic %s has no partition %d; its last is %d", c.Args[0], *p.partition, p.target.partitions-1)
 	}
-	return send(c, p, input)
+	if progress.IsTerminal(input) && p.input != "raw" {
+		c.Errorf("Type one record on each line. Ctrl-D ends the input, or Ctrl-Z and Enter on Windows.\n")
+	}
+	return send(c, p, reader)
 }
 
-func send(c *short.Call, p *parser, input io.Reader) error {
+func send(c *short.Call, p *parser, input *pipeout.Reader) error {
 	oversized := &oversizeCompressor{}
 	producer, err := openProducer(c, oversized)
 	if err != nil {
 		return err
 	}
 	s := &sender{IO: c.IO, producer: producer, parser: p, oversized: oversized, failures: failures{io: c.IO}}
-	source := &interruptible{ctx: c.Context, source: input, paused: s.sendHeld}
+	source := &interruptible{ctx: c.Context, source: input, paused: s.sendHeld, settle: s.settle}
 	if p.input == "raw" {
 		return s.finish(s.sendWhole(source))
-	}
-	if progress.IsTerminal(input) {
-		c.Errorf("Type one record on each line. Ctrl-D ends the input, or Ctrl-Z and Enter on Windows.\n")
 	}
 	return s.finish(s.sendAll(textfile.NewLines(source, textfile.Encoding(c.Get("encoding")))))
 }

@@ -7,6 +7,7 @@
 //     of their lines.
 //  3. A record that is known not to suit the topic ends the command before it is sent, unless an option decides.
 //     What the user may not read is no evidence, and stops nothing.
+//  4. A consumer that writes to the input's pipe is allowed to commit only while every line so far is stored.
 //
 // Files:
 //

@@ -106,6 +106,7 @@ func (p *parser) parse(ctx context.Context, line []byte) (record client.Producer
 	case p.input == "json":
 		record, err = p.reader.Record(ctx, line)
 		record.Headers = append(record.Headers, p.headers...)
+		p.target.noteSource(line)
 	default:
 		record, err = p.parseText(ctx, line)
 	}

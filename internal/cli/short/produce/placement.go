@@ -9,6 +9,7 @@ import (
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/clientkit/partitioner"
+	"barnabas/internal/clientkit/recordline"
 	"barnabas/internal/clientkit/topicfit"
 )
 
@@ -81,6 +82,15 @@ func (p *placement) place(r client.ProducerRecord) (*int32, error) {
 			named, phrase.Counted(int64(p.partitions), "partition"), p.candidates[0], p.candidates[0].Partition(r.Key, p.partitions)))
 	}
 	return r.Partition, nil
+}
+
+// noteSource trusts the partitions that lines name if they come from a topic of this size, and neither this topic's
+// keys nor the user say otherwise. Such a copy has the placement of its source, whatever has caused that.
+func (p *placement) noteSource(line []byte) {
+	if p.source != nil && p.agreed < settlingKeys && recordline.SourcePartitions(line) == p.partitions {
+		p.agreed = settlingKeys
+		p.candidates = nil
+	}
 }
 
 // agrees reports whether the topic's producers may put a key in the partition that its line names.

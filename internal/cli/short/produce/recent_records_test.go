@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 
@@ -12,6 +13,7 @@ import (
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/short/consume"
 	"barnabas/internal/cli/short/produce"
+	"barnabas/internal/cli/short/topic"
 	"barnabas/internal/cli/tool"
 	"barnabas/internal/formats/schemas"
 )
@@ -202,5 +204,42 @@ func TestAnotherSchemaIDInTheKeyIsRefused(t *testing.T) {
 		advice := fmt.Sprint("--key-schema ", first[4])
 		c.expectRefusal("\n", name+" -Z -k "+key, "another schema id", advice+" ")
 		c.expectWarning("\n", name+" -Z -k "+key+" "+advice)
+	}
+}
+
+func TestACopyWithThePlacementOfItsSourceGoesThrough(t *testing.T) {
+	c := start(t)
+	for _, name := range []string{"grown", "chosen", "small"} {
+		c.createTopic(name, 3)
+	}
+	c.succeed(produce.Command(), keyedLines(200, "v"), "small", "-K", ":")
+	c.succeed(produce.Command(), keyedLines(200, "v"), "chosen", "-K", ":", "-p", "0")
+	c.succeed(produce.Command(), keyedLines(200, "v"), "grown", "-K", ":")
+	var output strings.Builder
+	if short.Run(topic.Command(), []string{"alter", "grown", "-p", "6", "--yes", "-b", c.address}, tool.IO{Context: t.Context(), Stdout: &output, Stderr: &output}) != 0 {
+		t.Fatal(&output)
+	}
+	testwait.Until(t, "the new partitions", func() bool {
+		_, _, exit := c.run(consume.Command(), "", "grown", "-p", "5")
+		return exit == 0
+	})
+	c.succeed(produce.Command(), keyedLines(20, "w"), "grown", "-K", ":")
+	export := func(name string) string { return c.succeed(consume.Command(), "", name, "-o", "json") }
+	placed := func(name string) []string {
+		return slices.Sorted(strings.Lines(c.succeed(consume.Command(), "", name, "--template", "%p %o %k %v")))
+	}
+	for name, partitions := range map[string]int{"grown": 6, "chosen": 3} {
+		c.createTopic(name+"-copy", partitions)
+		c.expectWarning(export(name), name+"-copy")
+		if !slices.Equal(placed(name), placed(name+"-copy")) {
+			t.Errorf("the copy of %s differs", name)
+		}
+	}
+	c.createTopic("six", 6)
+	c.expectRefusal(export("small"), "six", "-p keep")
+	c.expectRefusal(export("chosen"), "six", "-p keep")
+	c.expectRefusal(export("chosen"), "small", "-p keep")
+	if strings.Contains(export("small"), "sourcePartitions") {
+		t.Error("the lines of an ordinary topic have its size")
 	}
 }

@@ -150,6 +150,22 @@ func (s *sender) delivered(number int64, sent outline, err error) {
 	s.failures.add(number, explained.Error())
 }
 
+// settle waits for the records of all lines so far, and fails unless they are stored (invariant 4).
+func (s *sender) settle() error {
+	if s.parser.input == "raw" {
+		return errors.New("-i raw stores nothing before the input ends, so it cannot read from a consumer group, which would commit earlier")
+	}
+	s.sendHeld()
+	if err := s.producer.Flush(s.Context); err != nil {
+		return err
+	}
+	if s.failures.total() > 0 {
+		return tool.WithHint(errors.New("the input comes from a consumer group, which must not commit a line that has failed"),
+			"The group's next run repeats the records since its last commit, including those that were stored.")
+	}
+	return nil
+}
+
 // finish waits for the records that were sent, and reports the result (invariant 1).
 func (s *sender) finish(unread error) error {
 	s.sendHeld()
