@@ -105,7 +105,7 @@ test('on a secured cluster a user signs in and has only that user’s rights', a
 
   await page.getByRole('button', { name: 'Produce', exact: true }).click();
   await page.getByRole('button', { name: 'Send' }).click();
-  await expect(page.getByRole('dialog').getByRole('alert')).toContainText('AUTHORIZATION_FAILED');
+  await expect(page.getByRole('dialog').getByRole('alert')).toContainText(`Write on the topic ${open}`);
   await page.keyboard.press('Escape');
   expect(await secure.cli('get-offsets', ['--topic', open])).toBe(`${open}:0:1\n`);
   await page.getByRole('link', { name: 'Overview' }).click();

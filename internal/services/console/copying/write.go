@@ -57,7 +57,7 @@ func outcomeOf(step Step, at client.RecordMetadata, err error) Outcome {
 	if err == nil {
 		return Outcome{Step: step, State: written, ToOffset: at.Offset}
 	}
-	step.Problem = backend.HTTPError(err).Error()
+	step.Problem = backend.WriteError(err, step.ToTopic).Error()
 	// The producer is closed when the time is up.
 	if errors.Is(err, client.ErrClosed) || errors.Is(err, client.ErrTimeout) || errors.Is(err, context.DeadlineExceeded) {
 		step.Problem = fmt.Sprintf("The leader of partition %d did not acknowledge it in time.", step.ToPartition)

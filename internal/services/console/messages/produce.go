@@ -105,7 +105,7 @@ func write(r *backend.Request, record client.ProducerRecord) (any, error) {
 	if record.Key == nil && errors.Is(err, kerr.InvalidRecord) {
 		return nil, httpd.Errorf(400, "The broker has refused the record, probably because %s", keyRequired)
 	}
-	return position{Partition: written.Partition, Offset: written.Offset}, err
+	return position{Partition: written.Partition, Offset: written.Offset}, backend.WriteError(err, record.Topic)
 }
 
 func (given newRecord) encode(r *backend.Request) (record client.ProducerRecord, err error) {
