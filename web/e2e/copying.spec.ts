@@ -58,7 +58,7 @@ test('dead letters go back to their partition, and one without an origin is left
 
   await page.getByLabel('Select offset 0 of partition 0').check();
   await page.getByRole('button', { name: 'Send dead letters back' }).click();
-  await expect(dialog.getByRole('row', { name: 'p-1' })).toContainText('It has been returned already');
+  await expect(dialog.getByRole('row', { name: 'p-1' })).toContainText('Returned earlier');
   await expect(dialog.getByRole('button', { name: 'Send 0 letters' })).toBeDisabled();
 });
 
@@ -108,4 +108,27 @@ test('a letter is edited and encoded with the schema of its origin', async ({ pa
   await dialog.getByRole('link', { name: 'offset 0' }).click();
   await expect(page.getByRole('dialog')).toContainText('Avro');
   await expect(page.getByRole('dialog')).toContainText('EUR');
+});
+
+test('with many letters, those to be sent come first, and the button and the states stay in view', async ({ page }) => {
+  const [origin, dead] = [unique('pay'), unique('pay-dead')];
+  await Promise.all([createTopic(origin), createTopic(dead)]);
+  const letters = Array.from({ length: 12 }, (_, i) => `dead-letter-topic:${origin},dead-letter-partition:0\tk${i}\tv`);
+  await produce(dead, letters, WITH_HEADERS);
+  const dialog = page.getByRole('dialog');
+
+  await page.goto(`/topics/${dead}`);
+  for (const offset of [0, 1, 2, 3, 4, 5]) await page.getByLabel(`Select offset ${offset} of partition 0`).check();
+  await page.getByRole('button', { name: 'Send dead letters back' }).click();
+  await dialog.getByRole('button', { name: 'Send 6 letters' }).click();
+  await dialog.getByRole('button', { name: 'Done' }).click();
+  await page.getByLabel('Select all records of the list').check();
+  await page.getByRole('button', { name: 'Send dead letters back' }).click();
+  await expect(dialog.locator('tbody td:nth-child(2)')).toHaveText([...Array(6).fill('Ready'), ...Array(6).fill('Returned earlier')]);
+  for (const width of [1280, 390]) {
+    await page.setViewportSize({ width, height: 700 });
+    await expect(dialog.getByRole('button', { name: 'Send 6 letters' })).toBeInViewport({ ratio: 1 });
+    expect(await dialog.locator('.table-scroll').evaluate((table) => table.scrollWidth - table.clientWidth)).toBe(0);
+  }
+  await checkScreen(page, 'dead-letters-narrow');
 });

@@ -5,7 +5,7 @@ import { api, Badge, Button, Checkbox, Dialog, ErrorNotice, href, known, Link, L
 import { type LetterEdit, LetterEditor, requestOf } from './LetterEditor';
 import type { Message } from './record';
 import { idOf, type Position } from './selection';
-import { keysOf, sourceColumns, summarize } from './steps';
+import { keysOf, summarize } from './steps';
 
 const STATES = {
   ready: { label: 'Ready', tone: 'ok' },
@@ -129,12 +129,30 @@ export function ReturnDialog({ topic, messages, onWritten, onClose }: Props) {
 
 function Reason({ letter: { state, reason } }: { letter: Letter }) {
   const sentence = reason.charAt(0).toUpperCase() + reason.slice(1);
+  const addsToLabel = reason !== '' && state !== 'earlier';
   return (
-    <>
-      <Badge tone={STATES[state].tone}>{STATES[state].label}</Badge> {reason && (sentence.endsWith('.') ? sentence : `${sentence}.`)}
-    </>
+    <div className="letter-cell">
+      <Badge tone={STATES[state].tone}>{STATES[state].label}</Badge> {addsToLabel && (sentence.endsWith('.') ? sentence : `${sentence}.`)}
+    </div>
   );
 }
+
+/** Names a letter in one column, which leaves a narrow window the width for its state. */
+function Source({ letter, keys }: { letter: Letter; keys: Map<string, string> }) {
+  const { partition, offset, toTopic, toPartition } = letter;
+  return (
+    <div className="letter-cell">
+      <code>{keys.get(idOf(letter))}</code>{' '}
+      <span className="muted">
+        P{partition} · offset {offset}
+      </span>
+      {toTopic !== '' && <div className="muted">Origin: {toPartition < 0 ? toTopic : `${toTopic}, partition ${toPartition}`}</div>}
+    </div>
+  );
+}
+
+/** Letters that were returned earlier need no attention, so they come last. */
+const earlierLast = (letters: Letter[]) => letters.toSorted((a, b) => Number(a.state === 'earlier') - Number(b.state === 'earlier'));
 
 function LeftOut({ letters }: { letters: Letter[] }) {
   if (letters.length === 0) return null;
@@ -162,18 +180,17 @@ function Steps({ letters, keys, onEdit }: { letters: Letter[]; keys: Map<string,
       )}
       <Table
         label="Preview"
-        rows={[...others, ...ready]}
+        rows={earlierLast([...ready, ...others])}
         rowKey={idOf}
         columns={[
-          ...sourceColumns(keys),
-          { header: 'Origin', cell: (l) => (l.toPartition < 0 ? l.toTopic : `${l.toTopic}, partition ${l.toPartition}`) },
+          { header: 'Letter', cell: (l) => <Source letter={l} keys={keys} /> },
           { header: 'State', cell: (l) => <Reason letter={l} /> },
           {
             header: 'Edit',
             cell: (l) =>
               l.toTopic !== '' &&
               l.state !== 'earlier' && (
-                <span className="nowrap">
+                <>
                   <Button
                     kind="ghost"
                     icon={Pencil}
@@ -181,7 +198,7 @@ function Steps({ letters, keys, onEdit }: { letters: Letter[]; keys: Map<string,
                     onClick={() => onEdit(l)}
                   />
                   {l.edited && <Badge tone="info">Edited</Badge>}
-                </span>
+                </>
               ),
           },
         ]}
@@ -205,17 +222,19 @@ function Outcomes({ letters, keys }: { letters: Letter[]; keys: Map<string, stri
       <LeftOut letters={others} />
       <Table
         label="Outcome"
-        rows={[...unknown, ...others, ...returned]}
+        rows={earlierLast([...unknown, ...others, ...returned])}
         rowKey={idOf}
         columns={[
-          ...sourceColumns(keys),
+          { header: 'Letter', cell: (l) => <Source letter={l} keys={keys} /> },
           {
             header: 'Outcome',
             cell: (l) =>
               l.state === 'returned' ? (
-                <Link to={`${href('topics', l.toTopic)}?record=${l.toPartition}-${l.toOffset}`}>
-                  {l.toTopic}, partition {l.toPartition}, offset {l.toOffset}
-                </Link>
+                <div className="letter-cell">
+                  <Link to={`${href('topics', l.toTopic)}?record=${l.toPartition}-${l.toOffset}`}>
+                    {l.toTopic}, partition {l.toPartition}, offset {l.toOffset}
+                  </Link>
+                </div>
               ) : (
                 <Reason letter={l} />
               ),
