@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Page } from '@playwright/test';
 import { checkScreen, cli, createTopic, expect, produce, stack, startCli, test, unique } from './harness';
-import { serve, startConsole, stop } from './processes';
+import { run, serve, startConsole, stop } from './processes';
 
 const progress = (page: Page) => page.getByTestId('scan-progress');
 const markers = (page: Page) => page.locator('tr.marker');
@@ -107,4 +107,40 @@ test('above its rate, a tail has a marker with the count at each gap', async ({ 
   expect(list.some((text) => text.includes('faster than'))).toBe(true);
   await expect(markers(page).last()).toContainText('the list keeps the newest 2,000');
   await checkScreen(page, 'messages-gap');
+});
+
+test('a tail has a marker where records were deleted before it read them', async ({ page }) => {
+  const topic = unique('emptied');
+  await createTopic(topic);
+  await openTail(page, topic);
+  await page.getByRole('button', { name: 'Pause' }).click();
+  await produce(topic, numbers(0, 50));
+  await run(['topic', 'empty', topic, '--yes', '--bootstrap-server', stack().bootstrap]);
+  await produce(topic, numbers(50, 57));
+  await page.getByRole('button', { name: 'Resume' }).click();
+  await expect(progress(page).locator('b')).toHaveText('7 records');
+  const marker = 'Records are missing here: 50 offsets deleted before the live tail could read them.';
+  expect(await readList(page)).toEqual([...numbers(50, 57).toReversed(), marker]);
+
+  await page.getByRole('button', { name: 'Produce' }).click();
+  await page.setViewportSize({ width: 390, height: 400 });
+  await expect(page.getByRole('dialog').locator('footer')).toBeInViewport({ ratio: 0.99 });
+});
+
+test('tails in seven tabs take turns with the browser’s connections, and miss nothing', async ({ page, context }) => {
+  const topic = unique('tabs');
+  await createTopic(topic);
+  await openTail(page, topic);
+  const others: Page[] = [];
+  while (others.length < 6) {
+    others.push(await context.newPage());
+    await openTail(others.at(-1)!, topic);
+  }
+  await expect(progress(page)).toContainText('Waiting');
+  await produce(topic, numbers(0, 10));
+  await expectEachOnce(others.at(-1)!, 10);
+  await page.getByText('other tabs are using them').first().click();
+  await expectEachOnce(page, 10);
+  for (const other of others.slice(1)) await other.goto('about:blank');
+  await expectEachOnce(others[0]!, 10);
 });

@@ -1,6 +1,8 @@
 import { AtLeast, Badge, Button, formatBytes, formatCount, Missing, Notice, plural, Progress } from '../ui';
+import { deletedText } from './markers';
 import type { Position } from './selection';
 import { MAX_KEPT, type Problem, type Query, type Scan } from './stream';
+import { MAX_CONNECTED } from './turns';
 
 const MAX_NAMED = 20;
 
@@ -15,11 +17,16 @@ interface Gap {
   first?: Problem;
 }
 
-function gapsOf({ last, stalled, reconnecting }: Scan): Gap[] {
+function gapsOf({ last, stalled, reconnecting, running, waiting }: Scan): Gap[] {
   if (!last) return [];
   const gaps: Gap[] = [];
   const add = (id: string, text: string, first?: Problem) => gaps.push({ id, text, first });
   if (reconnecting) add('reconnecting', `${reconnecting} Nothing is being read. The live tail will continue where it has stopped.`);
+  if (running && waiting)
+    add(
+      'waiting',
+      `Over HTTP/1.1, a browser has connections for ${MAX_CONNECTED} live tails, and other tabs are using them. Click on this page, and its live tail will continue where it has stopped.`,
+    );
   if (last.unsearched && last.keyPartitions) {
     const likely = names(last.keyPartitions.map(({ partition, producer }) => `${partition} for ${producer}`));
     add(
@@ -48,6 +55,7 @@ export function omissionsOf(scan: Scan, query: Query): string[] {
     if (last.matched > messages.length)
       texts.push(`The list has ${formatCount(messages.length)} of ${plural(last.matched, 'match', 'matches')}.`);
     if (last.skipped > 0) texts.push(`The live tail skipped ${plural(last.skipped, 'offset')} to keep up.`);
+    if (last.deleted > 0) texts.push(`Records are missing: ${deletedText(last.deleted)}.`);
   } else {
     if (last.remaining > 0) texts.push(`The search has ${plural(last.remaining, 'offset')} left to read.`);
     if (scan.received > messages.length) texts.push(`The list keeps only the last ${formatCount(MAX_KEPT)} records.`);
@@ -92,9 +100,10 @@ export function ScanNotices({
   );
 }
 
-function TailState({ scan: { last, running, reconnecting, error } }: { scan: Scan }) {
+function TailState({ scan: { last, running, reconnecting, waiting, error } }: { scan: Scan }) {
   if (error) return <Badge tone="warn">Stopped</Badge>;
   if (!running) return <Badge>Paused</Badge>;
+  if (waiting) return <Badge tone="warn">Waiting</Badge>;
   if (reconnecting) return <Badge tone="warn">Reconnecting</Badge>;
   return last?.unknown ? <Badge tone="warn">Partial</Badge> : <Badge tone="ok">Live</Badge>;
 }
@@ -106,6 +115,7 @@ export function ScanProgress({ scan, query }: { scan: Scan; query: Query }) {
   const parts = last ? [`${formatCount(last.scanned)} scanned (${formatBytes(last.bytes)})`] : [];
   if (last && live && last.matched > messages.length) parts.push(`${plural(last.matched, 'match', 'matches')} in all`);
   if (last && live && last.skipped > 0) parts.push(`${formatCount(last.skipped)} skipped to keep up`);
+  if (last && last.deleted > 0) parts.push(`${formatCount(last.deleted)} deleted before they were read`);
   if (last && last.absent > 0)
     parts.push(
       `${plural(last.absent, 'offset')} of ${query.committed ? 'aborted or removed records and markers' : 'removed records and markers'}`,

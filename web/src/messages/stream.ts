@@ -1,6 +1,7 @@
 import { useEffect, useRef, useState } from 'react';
 import { ApiError, type Incomplete, request } from '../ui';
 import type { Datum, Formats, Message } from './record';
+import { claimTurn, type Turn } from './turns';
 
 export type { Datum, Formats, Message };
 
@@ -35,6 +36,7 @@ interface Update extends Incomplete {
   bytes: number;
   matched: number;
   skipped: number;
+  deleted: number;
   cursor: Cursor | null;
   remaining: number;
   topicId: string;
@@ -55,11 +57,14 @@ interface Update extends Incomplete {
 }
 
 /** What a live tail has left out at one place. */
-interface Gap {
+export interface Gap {
   /** The number of messages that were received before it. */
   after: number;
+  /** Matches that were not sent, and offsets that were not read, to keep up. */
   records: number;
   offsets: number;
+  /** Offsets that were deleted before they were read. */
+  deleted: number;
 }
 
 export interface Scan {
@@ -75,6 +80,8 @@ export interface Scan {
   stalled?: boolean;
   /** Why a live tail is connecting again. */
   reconnecting?: string;
+  /** A live tail has left its connection to those of other tabs. */
+  waiting?: boolean;
   error?: Error;
 }
 
@@ -104,7 +111,7 @@ async function* updates(response: Response): AsyncGenerator<Update> {
 function accumulate(before: Update | undefined, update: Update): Update {
   const sum = { ...update, messages: null };
   if (!before) return sum;
-  for (const count of ['scanned', 'bytes', 'matched', 'skipped', 'absent'] as const) sum[count] += before[count];
+  for (const count of ['scanned', 'bytes', 'matched', 'skipped', 'deleted', 'absent'] as const) sum[count] += before[count];
   for (const kind of ['undecoded', 'failed', 'oversized'] as const)
     sum[kind] = { ...(before[kind].count > 0 ? before : update)[kind], count: before[kind].count + update[kind].count };
   // A further page does not look at the partitions that are done.
@@ -156,24 +163,30 @@ async function search(topic: string, query: Query, before: Scan, reach: Reach, s
 }
 
 function withGap(gaps: Gap[], gap: Gap): Gap[] {
-  if (gap.records + gap.offsets === 0) return gaps;
+  if (gap.records + gap.offsets + gap.deleted === 0) return gaps;
   const newest = gaps.at(-1);
   if (newest?.after !== gap.after) return [...gaps, gap];
-  return gaps.with(-1, { after: gap.after, records: newest.records + gap.records, offsets: newest.offsets + gap.offsets });
+  return gaps.with(-1, {
+    after: gap.after,
+    records: newest.records + gap.records,
+    offsets: newest.offsets + gap.offsets,
+    deleted: newest.deleted + gap.deleted,
+  });
 }
 
 /** Adds the messages of one update to a live tail. last has the counts of all requests, including that update. */
 function extendTail(scan: Scan, added: Message[], last: Update): Scan {
   const received = scan.received + added.length;
   const messages = [...added.toReversed(), ...scan.messages].slice(0, MAX_KEPT);
-  const unsent = { after: scan.received, records: last.matched - (scan.last?.matched ?? 0) - added.length, offsets: 0 };
-  const unread = { after: received, records: 0, offsets: last.skipped - (scan.last?.skipped ?? 0) };
+  const growth = (count: 'matched' | 'skipped' | 'deleted') => last[count] - (scan.last?.[count] ?? 0);
+  const unsent = { after: scan.received, records: growth('matched') - added.length, offsets: 0, deleted: growth('deleted') };
+  const unread = { after: received, records: 0, offsets: growth('skipped'), deleted: 0 };
   const gaps = withGap(withGap(scan.gaps, unsent), unread).filter(({ after }) => received - after <= messages.length);
-  return { ...scan, messages, received, gaps, last, reconnecting: undefined };
+  return { ...scan, messages, received, gaps, last, reconnecting: undefined, waiting: false };
 }
 
-/** Reads a live tail until it ends or its connection breaks. */
-async function readTail(topic: string, query: Query, before: Scan, signal: AbortSignal, report: Report) {
+/** Reads a live tail until it ends, its connection breaks or its turn is over. */
+async function readTail(topic: string, query: Query, before: Scan, turn: Turn, signal: AbortSignal, report: Report) {
   const silence = new AbortController();
   const watch = () => setTimeout(() => silence.abort(), SILENCE_MS);
   let timer = watch();
@@ -186,11 +199,14 @@ async function readTail(topic: string, query: Query, before: Scan, signal: Abort
       report(scan);
       if (update.error)
         throw update.interrupted ? new ApiError(0, 'The console’s server has ended the connection.') : new Error(update.error);
+      if (update.end === '' && !turn.isDue()) return 'yielded';
     }
+    return 'ended';
   } catch (error) {
     throw silence.signal.aborted ? new ApiError(0, 'The console’s server does not respond.') : error;
   } finally {
     clearTimeout(timer);
+    silence.abort(); // closes the connection
   }
 }
 
@@ -200,14 +216,22 @@ const mayPass = (error: unknown): error is ApiError =>
 
 /** Runs a live tail. Once it has begun, it connects again from its cursor after each failure that may pass. */
 async function tail(topic: string, query: Query, current: () => Scan, signal: AbortSignal, report: Report) {
-  while (!signal.aborted) {
-    try {
-      return await readTail(topic, query, current(), signal, report);
-    } catch (error) {
-      if (!current().last || !mayPass(error)) throw error;
-      report({ ...current(), reconnecting: error.message });
+  const turn = claimTurn();
+  try {
+    while (!signal.aborted) {
+      try {
+        // A tail needs a cursor before it can wait without missing a record.
+        const reads = turn.isDue() || !current().last;
+        if (reads && (await readTail(topic, query, current(), turn, signal, report)) === 'ended') return;
+        report({ ...current(), reconnecting: undefined, waiting: true });
+      } catch (error) {
+        if (!current().last || !mayPass(error)) throw error;
+        report({ ...current(), reconnecting: error.message, waiting: false });
+      }
       await new Promise((resolve) => setTimeout(resolve, RECONNECT_MS));
     }
+  } finally {
+    turn.release();
   }
 }
 
@@ -218,7 +242,7 @@ async function run(topic: string, query: Query, { before, reach }: { before: Sca
     scan = next;
     if (!signal.aborted) show(scan);
   }
-  report({ ...before, running: true, error: undefined, stalled: false });
+  report({ ...before, running: true, error: undefined, stalled: false, waiting: false });
   try {
     if (query.from === 'live') await tail(topic, query, () => scan, signal, report);
     else await search(topic, query, scan, reach, signal, report);

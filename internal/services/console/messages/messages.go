@@ -87,6 +87,9 @@ type update struct {
 	// Messages. The offsets that it adds to Skipped came after them, and were not read, to catch up.
 	Matched int64 `json:"matched"`
 	Skipped int64 `json:"skipped"`
+	// Deleted belongs to a live tail too. It counts the offsets that retention or a user deleted before they
+	// were read. Those that an update adds came before its Messages, and are not among Absent.
+	Deleted int64 `json:"deleted"`
 	// Cursor is null if no record is left. Remaining counts the offsets that it has before it.
 	Cursor    map[int32]int64 `json:"cursor"`
 	Remaining int64           `json:"remaining"`

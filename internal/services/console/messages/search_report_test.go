@@ -30,7 +30,7 @@ type problem struct {
 type report struct {
 	update
 	Undecoded, Failed, Oversized problem
-	Absent, Uncommitted          int64
+	Absent, Deleted, Uncommitted int64
 	Offline, Unsearched          []int32
 	KeyPartitions                []struct {
 		Partition int32

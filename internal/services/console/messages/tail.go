@@ -27,13 +27,15 @@ const (
 // follower is the reader of a live tail.
 type follower struct {
 	*reader
-	// next has, for each assigned partition, the offset after those that have been counted, as records, as absent or as skipped.
+	// next has, for each assigned partition, the offset after those that have been counted, as records, or as absent, deleted or skipped.
 	next map[client.TopicPartition]int64
 	// waiting has the partitions that have had no leader since the tail began, with their leader epochs at that time.
 	waiting   map[int32]int32
 	allowance allowance
 	tally     tally
 	checkedAt time.Time
+	// jumps are counted as absent until the starts of their logs are known.
+	jumps []jump
 	// behind counts the intervals in a row that have ended with a large backlog.
 	behind int
 }
@@ -75,8 +77,9 @@ func tail(r *backend.Request, q query) (any, error) {
 		sent.Messages = nil
 		err = f.advance(r)
 	}
-	if errors.Is(err, context.Canceled) {
-		// The last interval was cut short. A client that connects again reads it from the cursor that it has.
+	if errors.Is(err, context.Canceled) || errors.Is(err, errRecreated) {
+		// The last interval does not count. If it was cut short, a client that connects again reads it from the
+		// cursor that it has. If the topic was created again, its records and offsets may be of either topic.
 		return nil, finish(stream, sent, err)
 	}
 	rd.progress.End = "budget"
@@ -100,6 +103,7 @@ func (f *follower) snapshot() update {
 // advance makes the progress that of the next interval.
 func (f *follower) advance(r *backend.Request) error {
 	f.allowance.earn(time.Now(), f.progress.Partial)
+	earlierJumps := len(f.jumps)
 	err := f.follow(r.Context())
 	f.allowance.spend(len(f.progress.Messages))
 	f.behind++
@@ -111,13 +115,9 @@ func (f *follower) advance(r *backend.Request) error {
 		err = f.skipToEnd()
 	}
 	if time.Since(f.checkedAt) < leaderInterval {
-		return err
+		return cmp.Or(err, f.explainJumps(r, f.jumps[earlierJumps:]))
 	}
-	checked := f.checkPartitions(r)
-	if errors.Is(checked, errRecreated) {
-		f.progress.Messages = nil // they may be of either topic
-	}
-	return cmp.Or(checked, err)
+	return cmp.Or(f.checkPartitions(r), err)
 }
 
 // follow reads for one interval, and leaves its matches in progress: all, or the last that the allowance has room for.
@@ -179,6 +179,7 @@ func (f *follower) take(ctx context.Context, records client.Records, room int) e
 			u.note(&f.tally, record, v)
 		}
 	}
+	f.noteJumps(records)
 	f.moveTo(records.NextOffsets())
 	u.Matched += int64(len(matches))
 	slices.SortStableFunc(matches, func(a, b passed) int { return a.Timestamp.Compare(b.Timestamp) })

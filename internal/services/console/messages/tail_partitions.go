@@ -13,7 +13,6 @@ import (
 	"barnabas/client"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/httpd"
-	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/services/console/backend"
 )
 
@@ -55,7 +54,7 @@ func (f *follower) wanted(t kmsg.MetadataResponseTopic) []kmsg.MetadataResponseT
 	})
 }
 
-// checkPartitions lets partitions join the tail, and notes those that cannot be read now.
+// checkPartitions lets partitions join the tail, notes those that cannot be read now, and counts what was deleted.
 // It fails if the topic has been created again.
 func (f *follower) checkPartitions(r *backend.Request) error {
 	defer func() { f.checkedAt = time.Now() }()
@@ -70,11 +69,17 @@ func (f *follower) checkPartitions(r *backend.Request) error {
 	if t.TopicID != f.metadata.TopicID {
 		return errRecreated
 	}
+	f.metadata = t
 	if err := f.join(r, t); err != nil {
 		return err
 	}
-	f.noteSilentLeaders(r, t)
-	return nil
+	t.Partitions = slices.DeleteFunc(f.wanted(t), func(p kmsg.MetadataResponseTopicPartition) bool {
+		_, waits := f.waiting[p.Partition]
+		return waits || p.Leader < 0
+	})
+	starts := logStarts(r, t)
+	f.noteSilentLeaders(t, starts)
+	return f.countDeleted(starts)
 }
 
 // join assigns the partitions that can begin now, and notes those that have no leader or cannot begin.
@@ -140,17 +145,10 @@ func (f *follower) findStarts(r *backend.Request, leader int32, partitions []kms
 }
 
 // noteSilentLeaders notes the partitions whose leader is gone although the cluster still names it, as when it has no quorum.
-func (f *follower) noteSilentLeaders(r *backend.Request, t kmsg.MetadataResponseTopic) {
-	t.Partitions = slices.DeleteFunc(f.wanted(t), func(p kmsg.MetadataResponseTopicPartition) bool {
-		_, waits := f.waiting[p.Partition]
-		return waits || p.Leader < 0
-	})
-	ctx, cancel := context.WithTimeout(r.Context(), checkTimeout)
-	defer cancel()
-	ends := r.LeaderOffsets(ctx, []kmsg.MetadataResponseTopic{t}, kafka.TimestampLatest)
+func (f *follower) noteSilentLeaders(t kmsg.MetadataResponseTopic, responses map[client.TopicPartition]int64) {
 	var silent []int32
 	for _, p := range t.Partitions {
-		if _, responded := ends[f.partition(p.Partition)]; !responded {
+		if _, responded := responses[f.partition(p.Partition)]; !responded {
 			silent = append(silent, p.Partition)
 		}
 	}

@@ -44,11 +44,17 @@ func openTail(t *testing.T, c *consoletest.Console, query object) *liveTail {
 
 func (l *liveTail) read() {
 	l.t.Helper()
-	l.last = report{}
-	check(l.t, l.lines.Decode(&l.last))
+	l.readAny()
 	if l.last.End != "" {
 		l.t.Fatalf("the tail has ended: %+v", l.last)
 	}
+}
+
+// readAny also accepts the last line.
+func (l *liveTail) readAny() {
+	l.t.Helper()
+	l.last = report{}
+	check(l.t, l.lines.Decode(&l.last))
 	l.shown = append(l.shown, values(l.last.Messages)...)
 }
 
