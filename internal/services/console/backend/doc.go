@@ -23,4 +23,5 @@
 //	configs.go   the configuration of a topic or a broker
 //	service.go   requests to the schema registry and to Connect
 //	errors.go    Kafka's errors as HTTP errors
+//	write_refusal.go the permission that a refused record needs
 package backend

@@ -37,6 +37,7 @@
 //	lookahead.go  applying the filter on several cores
 //	tail.go       the live tail
 //	tail_partitions.go  where a tail begins, and the partitions that join it later
+//	tail_deleted.go  the offsets that were deleted before a tail read them
 //	allowance.go  the rate of a tail
 //	restoring.go  topics that a restore holds
 //	download.go   selected records as the JSON lines of consume
