@@ -17,3 +17,15 @@ func TestPhrasesAtAndBeyondTheirLimits(t *testing.T) {
 		}
 	}
 }
+
+func TestATimeoutIsSaidOnceInPlainWords(t *testing.T) {
+	for text, want := range map[string]string{
+		"refused": "refused",
+		"Not checked (context deadline exceeded).":                   "Not checked (no response in time).",
+		"list: context deadline exceeded: context deadline exceeded": "list: no response in time",
+	} {
+		if got := PlainTimeout(text); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/formats/registryclient"
 	"barnabas/internal/httpd"
@@ -31,7 +32,7 @@ func HTTPError(err error) error {
 	status := 502
 	switch {
 	case errors.Is(err, client.ErrTimeout), errors.Is(err, context.DeadlineExceeded):
-		return httpd.Errorf(503, "The cluster did not respond in time: %v", err)
+		return timeoutError(err)
 	case errors.Is(err, kerr.SaslAuthenticationFailed), strings.HasSuffix(name, "_AUTHORIZATION_FAILED"):
 		status = 403
 	case errors.Is(err, client.ErrUnknownTopic), strings.HasSuffix(name, "_NOT_FOUND"):
@@ -43,7 +44,7 @@ func HTTPError(err error) error {
 	case code > 0:
 		status = 400
 	}
-	text := err.Error()
+	text := phrase.PlainTimeout(err.Error())
 	// A broker's own message replaces the general description of its code.
 	if explained, ok := errors.AsType[*adminconn.Error](err); ok && explained.Message != "" {
 		text = strings.Replace(text, explained.Error(), explained.Message, 1)
@@ -52,4 +53,15 @@ func HTTPError(err error) error {
 		text += " (" + name + ")"
 	}
 	return httpd.Errorf(status, "%s", text)
+}
+
+// timeoutError says once that time ran out, and keeps what else the error's first line says, such as the operation.
+func timeoutError(err error) error {
+	first, _, _ := strings.Cut(err.Error(), "\n")
+	rest := phrase.WithoutTimeout(strings.Replace(first, client.ErrTimeout.Error(), "", 1))
+	rest = strings.Trim(strings.Join(strings.Fields(rest), " "), " :.")
+	if rest == "" {
+		return httpd.Errorf(503, "The cluster did not respond in time.")
+	}
+	return httpd.Errorf(503, "The cluster did not respond in time (%s).", strings.TrimSuffix(rest, ": The last attempt"))
 }

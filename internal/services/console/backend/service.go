@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"barnabas/internal/base/httpclient"
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/httpd"
 )
 
@@ -97,7 +98,7 @@ func (s *Service) Do(ctx context.Context, method, path string, body, response an
 	case errors.Is(err, context.Canceled):
 		return err
 	case err != nil:
-		return httpd.Errorf(502, "The %s did not respond: %v", s.name, err)
+		return httpd.Errorf(502, "The %s did not respond: %s", s.name, phrase.PlainTimeout(err.Error()))
 	case len(data) > maxResponseBytes:
 		return httpd.Errorf(502, "The response of the %s is larger than %d bytes.", s.name, maxResponseBytes)
 	case r.StatusCode >= 300:

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/base/ptr"
 	"barnabas/internal/clientkit/adminops/whyclient"
 	"barnabas/internal/services/console/backend"
@@ -63,7 +64,7 @@ func askCoordinators(ctx context.Context, s *backend.Session) stuckReport {
 	case errors.Is(err, client.ErrClusterAuthorization):
 		report.gap = "The brokers' reports need the operation DescribeConfigs on the cluster."
 	case err != nil:
-		report.gap = "A broker gave no complete report: " + err.Error() + "."
+		report.gap = "A broker gave no complete report: " + phrase.PlainTimeout(err.Error()) + "."
 	}
 	return report
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/clientkit/adminops/whyclient"
 	"barnabas/internal/services/console/backend"
 )
@@ -75,7 +76,7 @@ func why(r *backend.Request) (any, error) {
 	}
 	if page != nil {
 		if err != nil {
-			out.SharesGap = "A leader gave no report: " + err.Error() + "."
+			out.SharesGap = "A leader gave no report: " + phrase.PlainTimeout(err.Error()) + "."
 		}
 		err = json.Unmarshal(page, &report)
 	}
@@ -87,7 +88,7 @@ func why(r *backend.Request) (any, error) {
 	case errors.Is(err, client.ErrClusterAuthorization):
 		out.Unavailable = "Finding the coordinator's admin listener needs the operation DescribeConfigs on the cluster."
 	case err != nil:
-		out.Unavailable = "The coordinator gave no report: " + err.Error() + "."
+		out.Unavailable = "The coordinator gave no report: " + phrase.PlainTimeout(err.Error()) + "."
 	}
 	out.Shares = visibleShares(report.Shares, leaders)
 	out.Rebalances = append(out.Rebalances, report.Rebalances...)
