@@ -92,6 +92,8 @@ type Status struct {
 	// of those was noticed. Both outlast a restart.
 	LostInRetention int64
 	LastLoss        time.Time
+	// LostRanges are those ranges, in no order. The slice is replaced, never changed.
+	LostRanges []state.LostRange
 	// These count since New: successful and failed rounds, written points, bytes of copied batches,
 	// offsets that retention deleted before they were copied, and truncated or replaced logs.
 	Rounds, Failures, Points, CopiedBytes, Lost, Truncations int64

@@ -30,11 +30,12 @@ func (r *round) saveLost(next *state.State) {
 	}
 }
 
-// countLost sets the sum of the lost ranges that a point keeps.
+// countLost sets the lost ranges that a point keeps, and their sum.
 func (s *Status) countLost(point state.Point) {
 	var all []state.LostRange
 	for _, ranges := range point.Lost {
 		all = append(all, ranges...)
 	}
+	s.LostRanges = all
 	s.LostInRetention, s.LastLoss = state.SumLost(all)
 }

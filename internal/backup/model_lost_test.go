@@ -96,7 +96,7 @@ func TestLostRangesOutlastARestartAndTheirTopic(t *testing.T) {
 	if joined := ranges[0]; joined.Name != "limited" || joined.From != 2 || joined.To != kafka.Offset(15) || joined.Offsets != 9 {
 		t.Errorf("the oldest range is %+v", joined)
 	}
-	if status := s.runner.Status(); status.LostInRetention != 3*losses || !status.LastLoss.Equal(ranges[len(ranges)-1].Noticed) {
+	if status := s.runner.Status(); status.LostInRetention != 3*losses || len(status.LostRanges) != len(ranges) || !status.LastLoss.Equal(ranges[len(ranges)-1].Noticed) {
 		t.Errorf("the status is %+v", status)
 	}
 	s.clock = s.clock.Add(s.runner.Retention + time.Minute)

@@ -3,11 +3,13 @@ package backupservice
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"barnabas/internal/backup"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/backup/status"
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/base/sorting"
 )
 
@@ -99,8 +101,7 @@ func (s *service) problems(current backup.Status, now time.Time) []status.Proble
 		add(status.Warning, "The backup has just started, and no round has been complete yet.", catchUp)
 	}
 	if current.LostInRetention > 0 && age(current.LastLoss, now) < lossReported {
-		add(status.Critical, fmt.Sprintf("Offsets that were deleted before the backup could copy them: %d.", current.LostInRetention),
-			"barnabas cluster restore-points names the partitions. Give their topics a retention that outlasts an outage of the backup.")
+		problems = append(problems, lossProblem(current))
 	}
 	if current.Err != nil {
 		add(status.Warning, "The last round of the backup has failed.", "Remove the cause. The round is repeated without a restart.", current.Err.Error())
@@ -119,9 +120,36 @@ func (s *service) problems(current backup.Status, now time.Time) []status.Proble
 	}
 	problems = append(problems, damageProblems(current.Damage)...)
 	if len(current.Warnings) > 0 {
-		add(status.Note, "The backup has warnings that leave its restore points complete.", "Nothing, if they are intended.", current.Warnings...)
+		add(status.Note, "The backup has warnings that leave its restore points complete.", "No action is needed if they are intended.", current.Warnings...)
 	}
 	return problems
+}
+
+// lossProblem names the topics with lost offsets, the latest loss first. The backup cannot tell what deleted them.
+func lossProblem(current backup.Status) status.Problem {
+	ranges := slices.Clone(current.LostRanges)
+	sorting.SortFunc(ranges, func(a, b state.LostRange) int {
+		return cmp.Or(b.Noticed.Compare(a.Noticed), cmp.Compare(a.Name, b.Name))
+	})
+	byTopic := map[string][]state.LostRange{}
+	var topics []string
+	for _, r := range ranges {
+		if byTopic[r.Name] == nil {
+			topics = append(topics, r.Name)
+		}
+		byTopic[r.Name] = append(byTopic[r.Name], r)
+	}
+	const minutes = "2006-01-02 15:04 UTC"
+	var details []string
+	for _, topic := range firstOf(topics) {
+		offsets, noticed := state.SumLost(byTopic[topic])
+		details = append(details, fmt.Sprintf("topic %s: %s, last noticed at %s", topic, phrase.Counted(offsets, "offset"), noticed.UTC().Format(minutes)))
+	}
+	return status.Problem{Severity: status.Critical, Details: details,
+		Text: fmt.Sprintf("Offsets that were deleted before the backup could copy them: %d.", current.LostInRetention),
+		Action: "No action is needed if the records were deleted on purpose, as by barnabas topic empty or delete-records. " +
+			"If retention deleted them, give the topics one that outlasts an outage of the backup. barnabas cluster restore-points names the partitions. " +
+			"This clears by itself a day after the last loss, by " + current.LastLoss.Add(lossReported).UTC().Format(minutes) + "; deleting the topic does not clear it."}
 }
 
 func damageProblems(d backup.Damage) (problems []status.Problem) {

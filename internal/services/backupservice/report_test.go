@@ -104,3 +104,13 @@ func TestALastingStateDoesNotFillTheLog(t *testing.T) {
 		}
 	}
 }
+
+func TestALossNamesItsTopicsItsCausesAndItsEnd(t *testing.T) {
+	ranges := []state.LostRange{{Name: "a", Offsets: 1, Noticed: ago(time.Hour)}, {Name: "emptied", Offsets: 20, Noticed: ago(5 * time.Minute)}, {Name: "emptied", Offsets: 30, Noticed: ago(2 * time.Hour)}}
+	got := fmt.Sprint(serviceWith(backup.Status{LastComplete: ago(0), LostInRetention: 51, LastLoss: ago(5 * time.Minute), LostRanges: ranges}).report().Problems)
+	for _, want := range []string{"[topic emptied: 50 offsets, last noticed at 2027-01-01 23:55 UTC topic a: 1 offset,", "topic empty", "retention", "by 2027-01-02 23:55 UTC"} {
+		if !strings.Contains(got, want) {
+			t.Errorf("%s lacks %q", got, want)
+		}
+	}
+}
