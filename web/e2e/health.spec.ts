@@ -137,6 +137,26 @@ test('a lost quorum is critical, and its dead nodes are named and not online', a
   ]);
 });
 
+test('no count stays good while two of three nodes hang', async ({ page, site }) => {
+  await site.startNodes(3, 3);
+  await site.open(page);
+  await expect(stat(page, 'Offline')).toHaveText('Offline0');
+  for (const width of [960, 1024]) {
+    await page.setViewportSize({ width, height: 800 });
+    const top = async (name: string) => (await stat(page, name).boundingBox())?.y;
+    expect(await top('Offline')).toBe(await top('Under-replicated'));
+  }
+
+  for (const node of site.nodes.slice(1)) node.kill('SIGSTOP');
+  await expect(stat(page, 'Offline')).toContainText('Unknown', { timeout: 11_000 });
+  const seen = new Set<string>();
+  await expect(async () => {
+    seen.add(await page.locator('.stats').first().innerText());
+    expect(await problem(page, 'No active controller responds').count()).toBe(1);
+  }).toPass({ timeout: 60_000, intervals: [250] });
+  for (const text of seen) expect(text).not.toMatch(/3 of 3|(Offline|writes|replicated)\s+0/);
+});
+
 test('a topic below its minimum is apart from one that still takes writes', async ({ page, site }) => {
   await site.startNodes(3, 1);
   await site.cli('topics', '--create', '--topic', 'pair', '--replica-assignment', '1:3', '--config', 'min.insync.replicas=2');

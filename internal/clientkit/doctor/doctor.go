@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/base/phrase"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/workers"
 	"barnabas/internal/clientkit/balance"
@@ -186,6 +187,7 @@ func (e *exam) run(ctx context.Context, c check) {
 // snapshot returns a copy of the report that later checks do not change. Its maps are written only once.
 func (e *exam) snapshot() *Report {
 	r := e.report
+	r.leaderless = e.leaderless
 	r.Checks = slices.Clone(r.Checks)
 	r.Findings = slices.Clone(r.Findings)
 	r.pending = slices.Clone(r.pending)
@@ -195,7 +197,11 @@ func (e *exam) snapshot() *Report {
 
 func (e *exam) record(f Finding) {
 	f.Check = e.check
+	f.Problem = phrase.PlainTimeout(f.Problem)
 	f.Examples = slices.Clone(f.Examples[:min(len(f.Examples), maxExamples)])
+	for i, example := range f.Examples {
+		f.Examples[i] = phrase.PlainTimeout(example)
+	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.report.Findings = append(e.report.Findings, f)

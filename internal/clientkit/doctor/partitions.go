@@ -107,9 +107,10 @@ func (e *exam) conditionOf(p *balance.Partition) Condition {
 	return ConditionOf(p, minISR)
 }
 
-// countConditions counts nothing without an active controller, when a dead broker keeps its place in the metadata.
+// countConditions counts nothing while a dead broker can keep its place in the metadata: without an active
+// controller, and until the controller has fenced a broker that does not respond.
 func (e *exam) countConditions() {
-	if e.leaderless {
+	if e.leaderless || e.report.HasSilentBroker() {
 		return
 	}
 	e.report.Conditions = map[Condition]int{InSync: 0}

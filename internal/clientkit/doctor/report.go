@@ -118,6 +118,12 @@ type Report struct {
 
 	pending     []string // the checks that are still to run, or that Options.Brief has left out
 	unreachable bool
+	leaderless  bool // no active controller responds
+}
+
+// HasSilentBroker reports whether the metadata lists a broker as live that has not responded.
+func (r *Report) HasSilentBroker() bool {
+	return slices.Contains(slices.Collect(maps.Values(r.Presences)), Silent)
 }
 
 // conclude sorts the findings, and derives the status and the verdict.
@@ -145,7 +151,7 @@ func (r *Report) conclude() {
 func (r *Report) Finished() bool { return len(r.pending) == 0 }
 
 // FilledFrom returns r with the results of an earlier report for the checks that r has not run yet.
-// Neither report is changed.
+// The counts of partitions do not outlast the quorum or a change of the brokers. Neither report is changed.
 func (r *Report) FilledFrom(earlier *Report) *Report {
 	isFilled := func(check string) bool {
 		return slices.Contains(r.pending, check) && slices.Contains(earlier.Checks, check)
@@ -162,7 +168,7 @@ func (r *Report) FilledFrom(earlier *Report) *Report {
 	if isFilled(listenersCheck) {
 		filled.Presences = earlier.Presences
 	}
-	if isFilled(partitionsCheck) {
+	if isFilled(partitionsCheck) && !r.leaderless && maps.Equal(filled.Presences, earlier.Presences) {
 		filled.Conditions = earlier.Conditions
 	}
 	filled.conclude()

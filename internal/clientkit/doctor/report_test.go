@@ -117,3 +117,19 @@ func TestAClusterIsUnreachableOnlyIfNoKnownBrokerResponds(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 }
+
+func TestPartitionsAreNotCountedFromMetadataThatMayBeOutdated(t *testing.T) {
+	all := map[int32]Presence{1: Responds, 2: Responds, 3: Responds}
+	earlier := &Report{Checks: []string{listenersCheck, partitionsCheck}, Presences: all, Conditions: map[Condition]int{InSync: 9}}
+	for name, e := range map[string]*exam{
+		"lost quorum":    {leaderless: true, report: Report{Presences: all}},
+		"silent brokers": {report: Report{Presences: map[int32]Presence{1: Responds, 2: Silent, 3: Silent}}},
+	} {
+		e.state = brokersInRacks("", "", "")
+		e.report.pending = []string{partitionsCheck}
+		e.countConditions()
+		if got := e.snapshot().FilledFrom(earlier).Conditions; got != nil || e.report.Conditions != nil {
+			t.Errorf("%s: kept %v, and counted %v", name, got, e.report.Conditions)
+		}
+	}
+}

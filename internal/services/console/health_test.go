@@ -28,7 +28,7 @@ func TestEachUserIsExaminedForWithItsOwnRights(t *testing.T) {
 	}
 	ofAlice := awaitReport(signIn(c, "alice"))
 	lacksRights := slices.ContainsFunc(ofAlice.Findings, func(f doctor.Finding) bool { return f.Check == "quorum" && f.Unchecked })
-	if ofAlice.Partitions != 0 || ofAlice.Verdict != doctor.PartlyChecked || !lacksRights {
+	if ofAlice.Partitions != 0 || ofAlice.Verdict != doctor.PartlyChecked || !lacksRights || ofAlice.Conditions == nil {
 		t.Errorf("for alice: %+v", ofAlice)
 	}
 }

@@ -63,9 +63,11 @@ export function Summary({ health, cluster, quorum }: { health: UseQueryResult<He
         value={cluster ? formatCount(cluster.topics) : 'Unknown'}
         hint={cluster && plural(cluster.partitions, 'partition')}
       />
-      {partitions('Under-replicated', 'warn', 'underReplicated', 'atMinimum', 'refusesWrites')}
-      {partitions('Refusing writes', 'bad', 'refusesWrites')}
-      {partitions('Offline', 'bad', 'offline')}
+      <div className="partition-counts">
+        {partitions('Under-replicated', 'warn', 'underReplicated', 'atMinimum', 'refusesWrites')}
+        {partitions('Refusing writes', 'bad', 'refusesWrites')}
+        {partitions('Offline', 'bad', 'offline')}
+      </div>
     </Stats>
   );
 }

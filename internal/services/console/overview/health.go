@@ -52,6 +52,8 @@ type examiner struct {
 	advanced time.Time      // when the running examination began, or last had a result
 	ended    time.Time      // of the last examination
 	fullFrom time.Time      // when the next full examination is due
+	part     doctor.Report  // the results of the running examination alone
+	doubt    doubt          // about shown
 }
 
 func describeHealth(r *backend.Request) (any, error) {
@@ -96,7 +98,11 @@ func (x *examiner) read(ctx context.Context, spawn func(func(context.Context)) e
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	overdue := x.running != nil && time.Since(x.advanced) > overdueAfter
-	return health{Report: x.shown, Examining: x.shown == nil || !x.shown.Finished() || overdue, AgeMs: time.Since(x.since).Milliseconds()}, x.failure
+	doubted := x.doubt
+	if overdue {
+		doubted = doubtAll()
+	}
+	return health{Report: doubted.withhold(x.shown), Examining: x.shown == nil || !x.shown.Finished() || overdue, AgeMs: time.Since(x.since).Milliseconds()}, x.failure
 }
 
 // startIfDue returns the end of the running examination if there is no result to show yet.
@@ -129,12 +135,14 @@ func (x *examiner) run(ctx context.Context, examine examineFunc, earlier *doctor
 	if earlier != nil && time.Now().Before(fullFrom) {
 		brief := examine(ctx, doctor.Options{Brief: true, Progress: x.show})
 		x.show(brief)
-		if brief.Confirms(earlier) {
+		if doubted := x.endPass(); brief.Confirms(earlier) && doubted == (doubt{}) {
 			return
 		}
 	}
 	began := time.Now()
 	report := examine(ctx, doctor.Options{Progress: x.show})
+	x.show(report)
+	x.endPass()
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.shown = report
@@ -142,13 +150,35 @@ func (x *examiner) run(ctx context.Context, examine examineFunc, earlier *doctor
 	x.fullFrom = time.Now().Add(min(time.Duration(report.Partitions)*pausePerPartition, maxFullPause))
 }
 
+// endPass follows each call of an examineFunc, and returns the doubt that remains.
+func (x *examiner) endPass() doubt {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.part = doctor.Report{}
+	return x.doubt
+}
+
+// show takes the results up to a check. If that check was overdue and has found a change, the counts stay in doubt
+// until they are read again. A check that is always slow, as behind a firewall, finds no change.
 func (x *examiner) show(part *doctor.Report) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
+	filled := part
 	if x.shown != nil {
-		part = part.FilledFrom(x.shown)
+		filled = part.FilledFrom(x.shown)
 	}
-	x.shown = part
+	if part.Conditions != nil && x.part.Conditions == nil {
+		x.doubt.partitions = false
+	}
+	if x.shown != nil && time.Since(x.advanced) > overdueAfter && !filled.Confirms(x.shown) {
+		x.doubt = doubtAll()
+	}
+	// The presences are the outcome of their check's wait. The partitions are counted from metadata that precedes theirs.
+	if part.Presences != nil && x.part.Presences == nil {
+		x.doubt.brokers = false
+	}
+	x.part = *part
+	x.shown = filled
 	x.advanced = time.Now()
 }
 

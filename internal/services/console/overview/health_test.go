@@ -112,3 +112,44 @@ func TestAnOldReportIsNotShownWhileASlowExaminationRuns(t *testing.T) {
 		}
 	})
 }
+
+func TestCountsAreUnknownFromACheckThatHangsUntilTheyAreReadAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		good := doctor.Report{Checks: []string{"disks"}, Presences: map[int32]doctor.Presence{1: doctor.Responds}, Conditions: map[doctor.Condition]int{doctor.InSync: 1}}
+		timedOut := good
+		timedOut.Findings = []doctor.Finding{{Check: "disks", Severity: doctor.Warning}}
+		var x examiner
+		last := make(chan *doctor.Report)
+		request := func() *doctor.Report {
+			h, err := x.read(t.Context(), func(work func(context.Context)) error {
+				go work(t.Context())
+				return nil
+			}, func(_ context.Context, o doctor.Options) *doctor.Report {
+				o.Progress(&good)
+				return <-last
+			})
+			if err != nil {
+				t.Error(err)
+			}
+			return h.Report
+		}
+		expect := func(when string, known bool) {
+			t.Helper()
+			synctest.Wait()
+			if r := request(); (r.Presences != nil) != known || (r.Conditions != nil) != known {
+				t.Errorf("%s: %+v", when, r)
+			}
+		}
+		expect("at first", true)
+		time.Sleep(overdueAfter)
+		expect("while a check hangs", false)
+		last <- &timedOut
+		expect("after its timeout", false)
+		time.Sleep(examinationPause)
+		_ = request()
+		expect("after a new reading", true)
+		time.Sleep(overdueAfter + time.Second)
+		last <- &good
+		expect("after a slow check that has found no change", true)
+	})
+}
