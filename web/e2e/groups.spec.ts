@@ -161,3 +161,11 @@ test('a blocked group links to its transaction, which is found by its topic', as
   await page.getByLabel('Topic', { exact: true }).fill(topic);
   await expect(page.getByRole('row', { name: id })).toBeVisible();
 });
+
+test('the preview of a reset fits a phone', async ({ page }) => {
+  const { group } = await createGroup();
+  await page.setViewportSize({ width: 390, height: 800 });
+  await page.goto(`/groups/${group}`);
+  await page.getByRole('button', { name: 'Reset offsets' }).click();
+  await expect(page.getByRole('columnheader', { name: 'New lag' })).toBeInViewport({ ratio: 0.99 });
+});

@@ -36,6 +36,12 @@ func (g Gaps) Count(p client.TopicPartition, first, end int64) int64 {
 	return g.Of(p).Count(kafka.Offset(first), kafka.Offset(end))
 }
 
+// IsBeyondEnd reports whether a committed offset is past the end of its log by more than unused offsets. Read the
+// end after the commit, or else a consumer that keeps up seems to be past it.
+func (g Gaps) IsBeyondEnd(p client.TopicPartition, committed, end int64) bool {
+	return committed > end && g.Count(p, end, committed) > 0
+}
+
 // ReadGaps returns the gaps of topics. It sends no request unless one of them was restored. It leaves
 // out the topics that fail, as they do for a user without DESCRIBE_CONFIGS, so all their offsets count.
 func ReadGaps(ctx context.Context, conn *adminconn.Conn, topics ...kmsg.MetadataResponseTopic) Gaps {

@@ -121,6 +121,9 @@ func TestABlockedGroupNamesItsTransactionWhichIsFoundByTopic(t *testing.T) {
 	}
 	r.commitOffset("t", 0)
 	r.awaitGroup("?group=g", "the transaction", func(g groups.Group) bool {
+		if testing.Short() { // The finding takes 10 s.
+			return g.Partitions[0].Blocked
+		}
 		return slices.ContainsFunc(g.Findings, func(f groups.Finding) bool {
 			return f.Blocker != nil && *f.Blocker == groups.Blocker{Topic: "t", TransactionalID: "to-T"}
 		})
@@ -133,4 +136,31 @@ func TestABlockedGroupNamesItsTransactionWhichIsFoundByTopic(t *testing.T) {
 	abort := transactions.Abort{ID: "to-T", StartedMs: list.Rows[0].StartedMs}
 	r.expectWithBasis(412, "other", "POST", "/api/transactions/abort", abort)
 	r.expectWithBasis(200, list.Rows[0].Basis, "POST", "/api/transactions/abort", abort)
+}
+
+func TestACommitBeyondTheEndIsNoLagOfZero(t *testing.T) {
+	t.Parallel()
+	r := startRig(t, kafkatest.Topic("t", 1))
+	r.write(r.engine(), "t", 6, nil)
+	r.commitOffset("t", 500)
+	var list groups.List
+	var g groups.Group
+	r.Must("GET", "/api/groups", nil, &list)
+	r.Must("GET", "/api/groups/describe?group=g", nil, &g)
+	if !list.LagIncomplete || list.Rows[0].BeyondEnd != 1 || g.Partitions[0].Lag != nil || len(g.Findings) != 1 || g.Findings[0].Title != "Records may be skipped" {
+		t.Errorf("%+v\n%s", list, r.Body)
+	}
+	r.Until("a lag that counts all topics, since there is no authorizer", func() bool {
+		r.Must("GET", "/api/groups", nil, &list)
+		return !list.PermittedOnly
+	})
+}
+
+func TestAUserUnderACLsLearnsThatOnlyPermittedTopicsCount(t *testing.T) {
+	t.Parallel()
+	var list groups.List
+	signIn(startSecured(t), "alice").Must("GET", "/api/groups", nil, &list)
+	if !list.PermittedOnly {
+		t.Errorf("%+v", list)
+	}
 }

@@ -35,7 +35,7 @@ func TestMarkersAndAbortedRecordsAreNotUnreadRecords(t *testing.T) {
 	expect(7, "")
 	r.check(producer.BeginTransaction())
 	r.write(producer, "t", 1, nil)
-	expect(8, "An open transaction blocks readingNo consumer is running")
+	expect(8, "No consumer is running") // A new transaction holds nothing up.
 	r.check(producer.EndTransaction(t.Context(), kgo.TryCommit))
 	expect(9, "No consumer is running")
 }

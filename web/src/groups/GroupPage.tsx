@@ -29,7 +29,7 @@ import {
 } from '../ui';
 import { DeleteGroupDialog, DeleteOffsetsDialog, topicsWithOffsets } from './DeleteDialogs';
 import { Findings } from './Findings';
-import { type Group, isShare, keyOf, Lag, type Member, type Partition, protocolOf, stateTone, type Why } from './model';
+import { type Group, isShare, keyOf, Lag, type Member, type Partition, PERMITTED_ONLY, protocolOf, stateTone, type Why } from './model';
 import { Rebalances } from './Rebalances';
 import { ResetDialog } from './ResetDialog';
 import { shareColumns, ShareFindings } from './shares';
@@ -65,7 +65,16 @@ export function GroupPage() {
           <>
             <Stats>
               <Stat label="State" value={g.state} tone={toneOf(g)} />
-              <Stat label="Lag" value={<Lag of={g} />} hint={`in ${plural(g.partitionCount, 'partition')}`} />
+              <Stat
+                label="Lag"
+                value={<Lag of={g} />}
+                hint={
+                  <>
+                    in {plural(g.partitionCount, 'partition')}
+                    {g.permittedOnly && <div>{PERMITTED_ONLY}</div>}
+                  </>
+                }
+              />
               <Stat label="Members" value={g.coordinator < 0 ? <Unknown /> : formatCount(g.members.length)} />
               <Stat label="Protocol" value={protocolOf(g)} hint={g.assignor && `${g.assignor} assignor`} />
               <Stat label="Coordinator" value={g.coordinator < 0 ? UNKNOWN : `Broker ${g.coordinator}`} />

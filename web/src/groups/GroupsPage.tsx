@@ -24,7 +24,7 @@ import {
   usePaging,
   useSearch,
 } from '../ui';
-import { Lag, type LagBound, protocolOf, stateTone, StuckGap } from './model';
+import { Lag, type LagBound, PERMITTED_ONLY, protocolOf, stateTone, StuckGap } from './model';
 
 interface Row extends LagBound {
   id: string;
@@ -44,13 +44,14 @@ interface List extends Paged<Row> {
   pageOnly: boolean;
   groupsMissing: boolean;
   lagIncomplete: boolean;
+  permittedOnly: boolean;
   stuckGap: string;
 }
 
 const REBALANCING = ['PreparingRebalance', 'CompletingRebalance', 'Assigning', 'Reconciling'];
 const STATES = ['Stable', 'Empty', ...REBALANCING, 'NotReady'];
 
-function Figures({ list: { states, stuck, lag, pageOnly, groupsMissing, lagIncomplete } }: { list: List }) {
+function Figures({ list: { states, stuck, lag, pageOnly, groupsMissing, lagIncomplete, permittedOnly } }: { list: List }) {
   const count = (names: string[]) => names.reduce((sum, name) => sum + (states[name] ?? 0), 0);
   const rebalancing = count(REBALANCING);
   const figure = (n: number, incomplete: boolean) => <AtLeast incomplete={incomplete}>{formatCount(n)}</AtLeast>;
@@ -60,7 +61,7 @@ function Figures({ list: { states, stuck, lag, pageOnly, groupsMissing, lagIncom
       <Stat label="Stable" value={figure(count(['Stable']), groupsMissing)} />
       <Stat label="Rebalancing" value={figure(rebalancing, groupsMissing)} tone={rebalancing > 0 ? 'warn' : undefined} />
       <Stat label="Stuck" value={pageOnly ? <Unknown /> : figure(stuck, lagIncomplete)} tone={stuck > 0 ? 'bad' : undefined} />
-      <Stat label="Total lag" value={pageOnly ? <Unknown /> : figure(lag, lagIncomplete)} />
+      <Stat label="Total lag" value={pageOnly ? <Unknown /> : figure(lag, lagIncomplete)} hint={permittedOnly && PERMITTED_ONLY} />
     </Stats>
   );
 }
@@ -121,6 +122,7 @@ export function GroupsPage() {
                     <span className="nowrap">
                       <Badge tone={stateTone(g)}>{g.state || 'Unknown'}</Badge>
                       {g.uncommitted > 0 && g.lag === null && <Badge tone="warn">No commits</Badge>}
+                      {g.beyondEnd > 0 && <Badge tone="warn">Offset beyond the end</Badge>}
                       {g.stuck && <Badge tone="bad">Stuck</Badge>}
                     </span>
                   ),

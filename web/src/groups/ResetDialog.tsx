@@ -122,26 +122,28 @@ function Preview({ changes }: { changes: Change[] }) {
         <strong>{plural(sum('skipped'), 'record')}</strong>.
         {uncommitted > 0 && ` It has no offset in ${plural(uncommitted, 'partition')}, where all records count as unread.`}
       </p>
-      <Table
-        label="Preview"
-        rows={changes}
-        rowKey={(c) => `${c.topic}/${c.partition}`}
-        columns={[
-          { header: 'Topic', cell: (c) => c.topic },
-          { header: 'Partition', right: true, cell: (c) => c.partition },
-          { header: 'Current offset', right: true, cell: (c) => formatCount(c.committed) },
-          {
-            header: 'New offset',
-            right: true,
-            cell: (c) => (
-              <>
-                {c.adjusted && <Badge tone="warn">{ADJUSTMENTS[c.adjusted]}</Badge>} <strong>{formatCount(c.offset)}</strong>
-              </>
-            ),
-          },
-          { header: 'New lag', right: true, cell: (c) => formatCount(c.lag) },
-        ]}
-      />
+      <div className="reset-preview">
+        <Table
+          label="Preview"
+          rows={changes}
+          rowKey={(c) => `${c.topic}/${c.partition}`}
+          columns={[
+            { header: 'Topic', cell: (c) => c.topic },
+            { header: 'Partition', right: true, cell: (c) => c.partition },
+            { header: 'Current offset', right: true, cell: (c) => formatCount(c.committed) },
+            {
+              header: 'New offset',
+              right: true,
+              cell: (c) => (
+                <>
+                  {c.adjusted && <Badge tone="warn">{ADJUSTMENTS[c.adjusted]}</Badge>} <strong>{formatCount(c.offset)}</strong>
+                </>
+              ),
+            },
+            { header: 'New lag', right: true, cell: (c) => formatCount(c.lag) },
+          ]}
+        />
+      </div>
     </>
   );
 }

@@ -38,6 +38,8 @@ export interface LagBound {
   lagIncomplete: boolean;
   /** Assigned partitions that may hold records and have no committed offset. */
   uncommitted: number;
+  /** Partitions whose committed offset is past the log end. */
+  beyondEnd: number;
 }
 
 export interface Blocker {
@@ -59,6 +61,8 @@ export interface Group extends LagBound, Incomplete {
   topics: string[];
   history: { times: number[]; lag: (number | null)[] };
   findings: { tone: Tone; title: string; text: string; blocker?: Blocker }[];
+  /** The group may read other topics, which the user may not describe. */
+  permittedOnly: boolean;
   basis: string;
   topicBases: Record<string, string>;
 }
@@ -108,10 +112,12 @@ export function useSettled(group: Group, inUse: (group: Group) => boolean) {
   return [seen, () => setSeen(group)] as const;
 }
 
-export function Lag({ of: { lag, minLag, lagIncomplete } }: { of: Omit<LagBound, 'uncommitted'> }) {
+export function Lag({ of: { lag, minLag, lagIncomplete } }: { of: Omit<LagBound, 'uncommitted' | 'beyondEnd'> }) {
   if (!lagIncomplete) return formatCount(lag);
   return minLag > 0 ? <AtLeast incomplete>{formatCount(minLag)}</AtLeast> : <Unknown />;
 }
+
+export const PERMITTED_ONLY = 'Only topics that you may describe count';
 
 export const keyOf = (p: { topic: string; partition: number }) => `${p.topic}/${p.partition}`;
 

@@ -27,6 +27,7 @@ func describeCommand() short.Command {
 		About: "show the lag, the offsets and the members of groups",
 		Help: "The lag is the distance from the committed offset to the end, which includes transaction markers and compacted records, " +
 			"but not the offsets that a restore has left unused. " +
+			"Only the topics that you may describe count. If the lag of a partition is unknown, the total reads \"at least\" or \"unknown\". " +
 			"A share group shows its start offsets, and the records that are not yet acknowledged.",
 		Examples: []string{"barnabas group describe billing"},
 		Args:     []short.Arg{{Name: "GROUP", Kind: short.Group, Many: true}},
@@ -38,11 +39,14 @@ func describeCommand() short.Command {
 // description has null for each number that is unknown.
 type description struct {
 	listing
-	Coordinator *int64     `json:"coordinator"`
-	Assignor    string     `json:"assignor"`
-	Lag         *int64     `json:"lag"`
-	Partitions  []position `json:"partitions"`
-	Members     []member   `json:"members"`
+	Coordinator *int64 `json:"coordinator"`
+	Assignor    string `json:"assignor"`
+	Lag         *int64 `json:"lag"`
+	// MinLag is the sum over the partitions whose lag is known, and LagIncomplete is set if there are others.
+	MinLag        int64      `json:"minLag"`
+	LagIncomplete bool       `json:"lagIncomplete"`
+	Partitions    []position `json:"partitions"`
+	Members       []member   `json:"members"`
 }
 
 type position struct {
@@ -52,6 +56,9 @@ type position struct {
 	EndOffset *int64   `json:"endOffset"`
 	Lag       *int64   `json:"lag"`
 	Members   []string `json:"members"` // ids; only a share group has several
+
+	lagUnknown            bool // Lag is nil although the partition may hold unread records
+	belowStart, beyondEnd bool // Offset is outside the log
 }
 
 type member struct {
@@ -88,6 +95,9 @@ func describe(c *short.Call) error {
 		if groupErr == nil {
 			d.Lag = totalLag(d.Partitions)
 		}
+		d.MinLag, d.LagIncomplete = lagBound(d.Partitions)
+		d.LagIncomplete = d.LagIncomplete || groupErr != nil
+		d.warnOfOffsets(c)
 		err = errors.Join(err, groupErr)
 		all = append(all, d)
 		tables = append(tables, d.summaryTable(), d.partitionTable(), d.memberTable())
@@ -113,7 +123,7 @@ func membersOf(g groupadmin.Group) []member {
 }
 
 // positions returns the partitions that have an offset or a member. It reads the offsets before
-// the ends, so that no lag is negative.
+// the ends, so that a concurrent commit is not beyond its end.
 func (k cluster) positions(ctx context.Context, g groupadmin.Group) ([]position, error) {
 	rows, offsetsErr := k.storedPositions(ctx, g)
 	for _, m := range g.Members {
@@ -125,6 +135,7 @@ func (k cluster) positions(ctx context.Context, g groupadmin.Group) ([]position,
 	}
 	partitions := adminops.SortedPartitions(rows)
 	ends, endsErr := adminops.ListOffsets(ctx, k.admin.Admin, client.LatestOffset, adminops.WithLeader(partitions, k.leaders)...)
+	starts, startsErr := adminops.ListOffsets(ctx, k.admin.Admin, client.EarliestOffset, adminops.WithLeader(partitions, k.leaders)...)
 	gaps := k.gapsOf(ctx, partitions)
 	all := []position{}
 	for _, p := range partitions {
@@ -137,14 +148,21 @@ func (k cluster) positions(ctx context.Context, g groupadmin.Group) ([]position,
 		}
 		switch {
 		case row.Offset == nil || row.EndOffset == nil:
+		case g.Type != groupadmin.ShareType && gaps.IsBeyondEnd(p, *row.Offset, *row.EndOffset):
+			row.beyondEnd = true
 		case g.Type != groupadmin.ShareType:
+			row.belowStart = *row.Offset < starts[p]
 			row.Lag = new(gaps.Count(p, *row.Offset, *row.EndOffset))
 		case row.Lag != nil:
 			row.Lag = new(gaps.Of(p).ShareLag(*row.Lag, kafka.Offset(*row.Offset), kafka.Offset(*row.EndOffset)))
 		}
+		if _, exists := k.leaders[p]; exists && row.Lag == nil {
+			mayHoldRecords := row.EndOffset == nil || starts[p] < *row.EndOffset
+			row.lagUnknown = row.Offset != nil || (mayHoldRecords && g.Type != groupadmin.ShareType)
+		}
 		all = append(all, row)
 	}
-	return all, adminops.ErrorOtherThan(cmp.Or(offsetsErr, endsErr))
+	return all, adminops.ErrorOtherThan(cmp.Or(offsetsErr, endsErr, startsErr))
 }
 
 // gapsOf returns the offsets that restores have left unused in the topics of some partitions.
@@ -197,7 +215,7 @@ func (d description) summaryTable() short.Table {
 		{"Coordinator", short.Number(d.Coordinator)},
 		{"Assignor", d.Assignor},
 		{"Members", strconv.Itoa(len(d.Members))},
-		{"Lag", short.Number(d.Lag)},
+		{"Lag", d.lagText()},
 	}}
 }
 

@@ -13,3 +13,11 @@ func TestTheTotalLagIsNeverAPartialSum(t *testing.T) {
 		t.Errorf("the sum is %d, although an end is unknown", *sum)
 	}
 }
+
+func TestAPartitionWithoutACommitMakesTheTotalALowerBound(t *testing.T) {
+	var d description
+	d.MinLag, d.LagIncomplete = lagBound([]position{{lagUnknown: true}, {Offset: new(int64(1)), Lag: new(int64(4))}})
+	if got := d.lagText(); got != "at least 4" {
+		t.Error(got)
+	}
+}

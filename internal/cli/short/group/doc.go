@@ -6,6 +6,7 @@
 //	group.go        the declaration; what the subcommands read from the cluster
 //	list.go         list
 //	describe.go     describe
+//	lag.go          the total lag of describe, and its warnings
 //	seek.go         seek
 //	destination.go  where a seek leads
 //	delete.go       delete

@@ -114,3 +114,11 @@ func TestAStreamsGroupIsMovedInItsInputTopicsOnly(t *testing.T) {
 	s.expect(0, "group delete h -y", "are kept: h-counts-repartition, h-counts-changelog", "h deleted")
 	s.expect(0, "topic list h-.*", "h-counts-changelog")
 }
+
+func TestACommitBeyondTheEndIsReported(t *testing.T) {
+	s := start(t)
+	s.stage.Act("topic past1 6", "topic past2 6", "commit past past1 500")
+	s.expect(0, "group describe past", "Lag unknown", "past1 0 500 6 - -", "beyond the log end offset in past1-0")
+	s.stage.Act("commit past past2 2")
+	s.expect(0, "group describe past", "Lag at least 4")
+}

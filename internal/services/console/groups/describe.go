@@ -37,6 +37,8 @@ type Group struct {
 	Topics         []string    `json:"topics"`
 	History        Series      `json:"history"`
 	Findings       []Finding   `json:"findings"`
+	// PermittedOnly is set if the group may read other topics, which the user may not describe.
+	PermittedOnly bool `json:"permittedOnly"`
 	// Basis is for the deletion of the group, and TopicBases for that of its offsets of a topic.
 	Basis      backend.Basis            `json:"basis"`
 	TopicBases map[string]backend.Basis `json:"topicBases"`
@@ -82,7 +84,9 @@ type Partition struct {
 	// Problem says why the coordinator of a share group could not describe the partition.
 	Problem string `json:"problem,omitempty"`
 
-	next *int64 // the first offset from Committed on that may hold a record; nil in a share group
+	next      *int64 // the first offset from Committed on that may hold a record; nil in a share group
+	beyondEnd bool   // Committed is past End
+	heldUp    bool   // it has been Blocked by the same transaction for heldUpAfter
 }
 
 // groupDescription describes a group of any type.
@@ -131,6 +135,8 @@ func describe(r *backend.Request) (any, error) {
 		stuck = 0
 	}
 	g.History = h.series(g.ID)
+	backend.State[transactionWatch](r.Session).markHeldUp(g.Partitions, time.Now())
+	g.PermittedOnly = mayHideTopics(r)
 	g.blocker = findBlocker(r, g.Partitions)
 	g.Findings = findings(g, stuck)
 	g.PartitionCount = len(g.Partitions)
@@ -168,8 +174,9 @@ func (g *Group) addCommittedOffsets(r *backend.Request, d groupDescription, lead
 			Start: backend.Optional(starts, p), LastStable: backend.Optional(stable, p), End: backend.Optional(ends, p), next: backend.Optional(next, p)}
 		if c, ok := committed[p]; ok {
 			row.Committed = &c.Offset
-			row.LagUnknown = l.lacksEnd(p)
-			if row.End != nil {
+			row.beyondEnd = l.isBeyondEnd(p, c.Offset)
+			row.LagUnknown = l.lacksEnd(p) || row.beyondEnd
+			if row.End != nil && !row.beyondEnd {
 				row.Lag = new(l.gaps.Count(p, c.Offset, *row.End))
 			}
 		} else {

@@ -14,6 +14,7 @@
 //	findings.go  why a group makes no progress
 //	blocked.go   the transaction that a group waits for
 //	lag.go       what is known of a lag that cannot be read in full
+//	permitted.go whether a lag may lack topics that the user may not describe
 //	basis.go     the offsets that a change is based on
 //	history.go   lag over time
 //	unread.go    which part of a lag holds records

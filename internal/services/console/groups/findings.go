@@ -41,7 +41,11 @@ func findings(g Group, stuck time.Duration) []Finding {
 	if names := g.partitionsWhere(func(p Partition) bool { return below(p.Committed, p.Start) }); names != "" {
 		add("warn", "Unread records may have been deleted", "The committed offset is below the log start offset in %s. Consumers continue where auto.offset.reset says.", names)
 	}
-	if names := g.partitionsWhere(waitsForTransaction); names != "" {
+	if names := g.partitionsWhere(func(p Partition) bool { return p.beyondEnd }); names != "" {
+		add("warn", "Records may be skipped", "The committed offset is beyond the log end offset in %s, so the lag is unknown. Consumers continue where auto.offset.reset says, "+
+			"or skip the records before that offset once the log has reached it. Reset the offsets.", names)
+	}
+	if names := g.partitionsWhere(isHeldUp); names != "" {
 		add("warn", "An open transaction blocks reading", "A read_committed consumer cannot pass the open transaction in %s.", names)
 		all[len(all)-1].Blocker = g.blocker
 	}

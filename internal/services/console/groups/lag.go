@@ -22,6 +22,8 @@ type LagBound struct {
 	LagIncomplete bool `json:"lagIncomplete"`
 	// Uncommitted counts the assigned partitions that may hold records and have no committed offset.
 	Uncommitted int `json:"uncommitted"`
+	// BeyondEnd counts the partitions whose committed offset is past the log end. Their lag is unknown.
+	BeyondEnd int `json:"beyondEnd"`
 }
 
 // logs holds what could be read of the partitions of some groups.
@@ -36,6 +38,11 @@ func (l logs) lacksEnd(p client.TopicPartition) bool {
 	_, exists := l.leaders[p]
 	_, read := l.ends[p]
 	return exists && !read
+}
+
+func (l logs) isBeyondEnd(p client.TopicPartition, committed int64) bool {
+	end, read := l.ends[p]
+	return read && l.gaps.IsBeyondEnd(p, committed, end)
 }
 
 func (l logs) mayHoldRecords(p client.TopicPartition) bool {
@@ -57,9 +64,13 @@ func (l logs) reportMissingEnds(to *backend.Partial, partitions []client.TopicPa
 
 func (l logs) lagBound(committed client.Offsets, members []client.MemberDescription) (bound LagBound) {
 	for p, c := range committed {
-		if end, read := l.ends[p]; read {
+		switch end, read := l.ends[p]; {
+		case l.isBeyondEnd(p, c.Offset):
+			bound.BeyondEnd++
+			bound.LagIncomplete = true
+		case read:
 			bound.MinLag += l.gaps.Count(p, c.Offset, end)
-		} else if l.lacksEnd(p) {
+		case l.lacksEnd(p):
 			bound.LagIncomplete = true
 		}
 	}

@@ -23,6 +23,8 @@ func TestALagThatLacksAPartitionIsALowerBound(t *testing.T) {
 		"offline":         {committed: client.Offsets{read: client.At(2), offline: client.At(1)}, want: LagBound{MinLag: 7, LagIncomplete: true}},
 		"a deleted topic": {committed: client.Offsets{read: client.At(2), deleted: client.At(1)}, want: LagBound{MinLag: 7}},
 		"uncommitted":     {assigned: []client.TopicPartition{read, offline}, want: LagBound{LagIncomplete: true, Uncommitted: 2}},
+		"beyond the end":  {committed: client.Offsets{read: client.At(2), emptied: client.At(500)}, want: LagBound{MinLag: 7, LagIncomplete: true, BeyondEnd: 1}},
+		"at the end":      {committed: client.Offsets{read: client.At(9)}},
 		"no records":      {assigned: []client.TopicPartition{emptied}},
 	} {
 		if got := l.lagBound(c.committed, []client.MemberDescription{{Assignment: c.assigned}}); got != c.want {
@@ -49,5 +51,30 @@ func TestTheMembersAreNotBlamedForAnOpenTransaction(t *testing.T) {
 	g := Group{Members: []Member{{}}, Partitions: []Partition{{Topic: "t", Committed: at, next: at, LastStable: at, End: new(int64(9))}}}
 	if got := findings(g, time.Minute)[0].Text; !strings.HasSuffix(got, "It waits for an open transaction.") {
 		t.Error(got)
+	}
+}
+
+func TestACommitAmongUnusedOffsetsIsNotBeyondTheEnd(t *testing.T) {
+	p := client.TopicPartition{Topic: "t"}
+	l := logs{ends: offsetMap{p: 6}, gaps: adminops.Gaps{"t": {0: {{First: 6, End: 500}}}}}
+	if l.isBeyondEnd(p, 500) || !l.isBeyondEnd(p, 501) {
+		t.Errorf("500: %t, 501: %t", l.isBeyondEnd(p, 500), l.isBeyondEnd(p, 501))
+	}
+}
+
+func TestOnlyATransactionThatLastsHoldsAGroupUp(t *testing.T) {
+	var w transactionWatch
+	warns := func(stable int64, after time.Duration) bool {
+		g := Group{Members: []Member{{}}, Partitions: []Partition{{Topic: "t", Committed: &stable, LastStable: &stable, End: new(stable + 2)}}}
+		w.markHeldUp(g.Partitions, time.Unix(1, 0).Add(after))
+		return len(findings(g, 0)) > 0
+	}
+	for i := range 5 {
+		if warns(int64(i), time.Duration(i)*heldUpAfter) {
+			t.Errorf("a warning about an advancing group, at offset %d", i)
+		}
+	}
+	if warns(4, 5*heldUpAfter-time.Second) || !warns(4, 5*heldUpAfter) {
+		t.Error("the warning does not begin after heldUpAfter")
 	}
 }

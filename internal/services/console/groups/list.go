@@ -58,6 +58,8 @@ type List struct {
 	GroupsMissing bool `json:"groupsMissing"`
 	// LagIncomplete is set if Lag and Stuck are lower bounds.
 	LagIncomplete bool `json:"lagIncomplete"`
+	// PermittedOnly is set if the groups may read other topics, which the user may not describe.
+	PermittedOnly bool `json:"permittedOnly"`
 	// StuckGap says why some groups count as stuck only once the session has watched them for a minute.
 	StuckGap string `json:"stuckGap"`
 }
@@ -84,6 +86,7 @@ func list(r *backend.Request) (any, error) {
 		return nil, err
 	}
 	out := List{States: map[string]int{}, PageOnly: len(all.rows) > maxDetailedGroups, StuckGap: gr.reported.gap}
+	out.PermittedOnly = mayHideTopics(r)
 	out.Unknown = slices.Clone(all.missing.Unknown)
 	out.GroupsMissing = out.LacksCoordinators(metadata, kafka.ConsumerOffsetsTopic, "groups") || all.groupsMissing
 	out.LagIncomplete = out.GroupsMissing
