@@ -11,6 +11,7 @@
 //
 //	doctor.go        Run and the order of its checks
 //	report.go        findings, their subjects and the verdict
+//	route.go         requests to one address
 //	dial.go          why a connection fails, and which protocol an address speaks
 //	listeners.go     advertised addresses, and who responds there
 //	quorum.go        the metadata quorum

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -257,35 +256,6 @@ func (e *exam) brokers() balance.Nodes {
 		}
 		return nil
 	}
-}
-
-// connect returns a route to one address. Each request has the timeout. The client has the
-// user's credentials, or if anonymous none.
-func (e *exam) connect(address string, anonymous bool) kmsg.Requestor {
-	var opts []kgo.Opt
-	if !anonymous {
-		opts = slices.Clone(e.engine.Opts())
-	}
-	client, err := kgo.NewClient(append(opts, kgo.SeedBrokers(address))...)
-	if err == nil {
-		e.mu.Lock()
-		defer e.mu.Unlock()
-		e.clients = append(e.clients, client)
-	}
-	var timedOut atomic.Bool
-	return adminconn.Route(func(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
-		if err != nil {
-			return nil, err
-		}
-		ctx, cancel := context.WithTimeout(ctx, e.Timeout)
-		defer cancel()
-		resp, err := client.SeedBrokers()[0].Request(ctx, req)
-		if timedOut.Swap(ctx.Err() != nil) && err != nil && ctx.Err() == nil {
-			// A timeout closes the connection, and the next request can still have been given to it.
-			resp, err = client.SeedBrokers()[0].Request(ctx, req)
-		}
-		return resp, adminconn.Unsupported(req, err)
-	})
 }
 
 // maxParallel bounds the addresses that are dialed at once.

@@ -193,7 +193,7 @@ func TestFailuresOfNodes(t *testing.T) {
 	if r.Presences[1] != Responds || r.Presences[2] != Silent || r.Presences[3] != Down || r.Conditions != nil {
 		t.Errorf("without a quorum, the brokers are %v and the partitions %v", r.Presences, r.Conditions)
 	}
-	if strings.Contains(lines(r), "connection has died") {
+	if strings.Contains(lines(r), "connection has died") || strings.Contains(lines(r), "Not checked: ") {
 		t.Errorf("the timeout has failed a later check:\n%s", lines(r))
 	}
 }
