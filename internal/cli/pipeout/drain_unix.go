@@ -3,6 +3,7 @@
 package pipeout
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -43,6 +44,17 @@ func drain(ctx context.Context, p pipe) error {
 		timeout := unix.NsecToTimeval(pause.Nanoseconds())
 		_, _ = unix.Select(0, nil, nil, nil, &timeout) // a signal only shortens the pause
 	}
+}
+
+// probe is checkReader for a file.
+func probe(p pipe) error {
+	conn, err := p.SyscallConn()
+	if err != nil {
+		return err
+	}
+	var failure error
+	err = conn.Control(func(fd uintptr) { failure = checkReader(int(fd)) })
+	return cmp.Or(err, failure)
 }
 
 // checkReader returns syscall.EPIPE if a pipe has no reader.

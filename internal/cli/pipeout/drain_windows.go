@@ -23,3 +23,6 @@ func drain(ctx context.Context, p pipe) error {
 		return ctx.Err()
 	}
 }
+
+// probe finds nothing, so a reader that has left is noticed at the next write.
+func probe(pipe) error { return nil }

@@ -44,6 +44,16 @@ func IsPipe(out io.Writer) bool {
 	return ok
 }
 
+// CheckReader returns syscall.EPIPE if out is a pipe whose reader has left. It writes nothing and does not block. On
+// Windows it never fails.
+func CheckReader(out io.Writer) error {
+	p, ok := asPipe(out)
+	if !ok {
+		return nil
+	}
+	return probe(p)
+}
+
 func asPipe(stream any) (pipe, bool) {
 	p, ok := stream.(pipe)
 	if !ok {

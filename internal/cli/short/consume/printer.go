@@ -1,8 +1,10 @@
 package consume
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"sync"
 
@@ -37,6 +39,9 @@ type printer struct {
 	standIns  standIns
 	buffer    []byte
 	err       error // of writing
+	// output is Stdout without confirming, and hasPrinted is whether it has got a record since the last flush.
+	output     io.Writer
+	hasPrinted bool
 	// confirming is Stdout for a group, and otherwise nil.
 	confirming *pipeout.Writer
 	// refusal says why the output ends before a record.
@@ -48,7 +53,7 @@ type printer struct {
 }
 
 func newPrinter(c *short.Call) (_ *printer, err error) {
-	p := &printer{IO: c.IO, lineEnd: "\n", left: math.MaxInt64}
+	p := &printer{IO: c.IO, output: c.Stdout, lineEnd: "\n", left: math.MaxInt64}
 	p.standIns.searching = !progress.IsTerminal(c.Stdout)
 	p.standIns.refuses = !c.Has("output") && !c.Has("template") && c.Get("value-format") == "auto"
 	p.standIns.mayBeStored = sync.OnceValue(func() bool { return pipeout.MayBeStored(c.Stdout) })
@@ -175,6 +180,7 @@ func (p *printer) print(r *client.Record) (more bool) {
 		p.standIns.found = ""
 	}
 	p.left--
+	p.hasPrinted = true
 	if len(p.buffer) >= bufferBytes && p.write() != nil {
 		return false
 	}
@@ -190,7 +196,12 @@ func (p *printer) note(count *int64, what string, reason error) {
 }
 
 // flush writes the buffer. For a group it then waits until the reader of a pipe has taken it (invariant 2).
+// With nothing to write it fails if that reader has left, so that a quiet topic does not keep the command running.
 func (p *printer) flush() error {
+	if !p.hasPrinted {
+		return cmp.Or(p.err, pipeout.CheckReader(p.output))
+	}
+	p.hasPrinted = false
 	if err := p.write(); err != nil || p.confirming == nil {
 		return err
 	}

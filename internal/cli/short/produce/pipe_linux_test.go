@@ -92,3 +92,17 @@ func TestEscapesStopOnlyAPipeToProduce(t *testing.T) {
 		t.Errorf("%s%s", consumed, produced)
 	}
 }
+
+func TestAFollowerOfAQuietTopicEndsWithItsReader(t *testing.T) {
+	c := start(t)
+	c.succeed(produce.Command(), "a", "t")
+	consumed := c.pipeline("t -g g --follow -o raw", func(input io.Reader) { must(io.ReadFull(input, make([]byte, 1))) })
+	if consumed != "exit 1: " { // as after a write to a closed pipe
+		t.Error(consumed)
+	}
+	c.succeed(produce.Command(), "b", "t")
+	c.pipeline("t -g g --follow --filter false", func(io.Reader) {})
+	if left := c.succeed(consume.Command(), "", "t", "-g", "g"); left != "b\n" {
+		t.Errorf("the group has %q left", left)
+	}
+}
