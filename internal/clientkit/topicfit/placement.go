@@ -86,6 +86,17 @@ func (p *Placement) Detected() (partitioner.Name, bool) {
 	return p.fitting[0], true
 }
 
+// IsOrderly reports whether the recent keys show that one partitioner fills the topic at its present size, and this
+// partition too. An unfinished copy of a grown topic does not: the partition is empty, or has keys of the former size.
+func (p *Placement) IsOrderly(partition int32) bool {
+	by, isDetected := p.Detected()
+	if !isDetected || len(p.recent) < MinKeys || 4*len(p.recent.misplaced(by, p.partitions)) >= len(p.recent) {
+		return false
+	}
+	own := slices.DeleteFunc(slices.Clone(p.recent), func(k placedKey) bool { return k.partition != partition })
+	return 8*len(own.misplaced(by, p.partitions)) < len(own) // growth misplaces at least half of the older keys
+}
+
 // Partition returns the partition for a record, or -1 for a null key, which may go anywhere. A nil value is a
 // tombstone. It fails if the evidence is contradictory for this key, so that the user must choose.
 func (p *Placement) Partition(key, value []byte) (int32, error) {

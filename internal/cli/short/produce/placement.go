@@ -23,6 +23,10 @@ const (
 // a stray of the source, which a copy keeps, and must not end that copy halfway.
 const settlingKeys = 64
 
+// maxChanceFits is how many misfits may wait for a line with the size of its source. consume adds that only once no
+// partitioner explains its keys, and the first ones may fit one by chance. More show that the source uses that one.
+const maxChanceFits = 12
+
 // placement chooses the partitions of records.
 type placement struct {
 	partitions int
@@ -34,11 +38,17 @@ type placement struct {
 	candidates []partitioner.Name
 	agreed     int
 	source     *lineSource // nil unless the topic leaves open which partitioner -p auto needs
+	// explaining are all partitioners that agree with the lines so far, whichever the topic uses.
+	explaining []partitioner.Name
+	chanceFits int
+	// The current line names a source of this topic's size, or comes from consume and names no size yet.
+	hasSameSize, awaitsSize bool
 }
 
 func newPlacement(c *short.Call, recent []client.Record, partitions int) *placement {
 	p := &placement{partitions: partitions, mode: c.Get("partition"), chosen: partitioner.Name(c.Get("partitioner"))}
 	p.recent = topicfit.NewPlacement(recent, partitions)
+	p.explaining = partitioner.All()
 	detected, isDetected := p.recent.Detected()
 	switch {
 	case p.chosen != "":
@@ -77,27 +87,48 @@ func (p *placement) place(r client.ProducerRecord) (*int32, error) {
 	case !exists:
 		return nil, p.misfit(fmt.Errorf("it names partition %d, but the topic has %s", named, phrase.Counted(int64(p.partitions), "partition")))
 	case r.Value == nil: // a tombstone belongs where its record was, also if partitions were added since
-	case !p.agrees(r.Key, named):
+	case !p.accepts(r.Key, named):
 		return nil, p.misfit(fmt.Errorf("it names partition %d, but in this topic of %s the %s partitioner puts its key in partition %d",
 			named, phrase.Counted(int64(p.partitions), "partition"), p.candidates[0], p.candidates[0].Partition(r.Key, p.partitions)))
 	}
 	return r.Partition, nil
 }
 
-// noteSource trusts the partitions that lines name if they come from a topic of this size, and neither this topic's
-// keys nor the user say otherwise. Such a copy has the placement of its source, whatever has caused that.
+// noteSource must precede place for a JSON line.
 func (p *placement) noteSource(line []byte) {
-	if p.source != nil && p.agreed < settlingKeys && recordline.SourcePartitions(line) == p.partitions {
+	if len(p.candidates) > 0 && p.agreed < settlingKeys {
+		size := recordline.SourcePartitions(line)
+		p.hasSameSize = size == p.partitions
+		p.awaitsSize = size == 0 && recordline.IsWritten(line)
+	}
+}
+
+// accepts reports whether a line may keep the partition that it names. A copy from a topic of this size has the
+// placement of its source, whatever has caused that, unless the user or this topic's keys say otherwise.
+func (p *placement) accepts(key []byte, named int32) bool {
+	if len(p.candidates) == 0 || p.agreed >= settlingKeys {
+		return true
+	}
+	p.explaining = slices.DeleteFunc(p.explaining, func(by partitioner.Name) bool { return by.Partition(key, p.partitions) != named })
+	switch {
+	case p.agrees(key, named):
+		return true
+	case p.chosen != "", p.recent.IsOrderly(named):
+		return false
+	case p.hasSameSize:
 		p.agreed = settlingKeys
 		p.candidates = nil
+		return true
+	case p.awaitsSize && len(p.explaining) > 0 && p.chanceFits < maxChanceFits:
+		p.chanceFits++
+		p.agreed++
+		return true
 	}
+	return false
 }
 
 // agrees reports whether the topic's producers may put a key in the partition that its line names.
 func (p *placement) agrees(key []byte, named int32) bool {
-	if len(p.candidates) == 0 || p.agreed >= settlingKeys {
-		return true
-	}
 	left := slices.DeleteFunc(slices.Clone(p.candidates), func(by partitioner.Name) bool { return by.Partition(key, p.partitions) != named })
 	if len(left) == 0 {
 		return false
@@ -115,7 +146,11 @@ func (p *placement) misfit(err error) error {
 	if p.source != nil {
 		advice += ", with --partitioner if the topic's producers do not use Java's"
 	}
-	return tool.WithHint(err, "%s. -p keep writes each record to the partition of its line.", advice)
+	const keep = "-p keep writes each record to the partition of its line"
+	if p.hasSameSize {
+		return tool.WithHint(err, "%s. %s.", keep, advice)
+	}
+	return tool.WithHint(err, "%s. %s.", advice, keep)
 }
 
 func (p *placement) placeByKey(r client.ProducerRecord) (*int32, error) {
