@@ -94,7 +94,7 @@ func (t *target) watch(s *Step) {
 
 func (h *history) readFrom(partition int32, offset int64) {
 	if h.partitions[partition] == nil {
-		h.partitions[partition] = &progress{span: span{end: offset}}
+		h.partitions[partition] = &progress{end: offset}
 	}
 	h.partitions[partition].end = min(h.partitions[partition].end, offset)
 }

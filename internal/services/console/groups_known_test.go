@@ -53,7 +53,8 @@ func TestAChangeOfAGroupIsRefusedOnceItsOffsetsHaveMoved(t *testing.T) {
 	r.write(r.engine(), "t", 1, nil)
 	r.commitOffset("u", 0)
 	r.expectWithBasis(200, shown.Basis, "PUT", "/api/groups/offsets?group=g", shown.Changes)
-	if _, g = read(); *g.Partitions[0].Committed != 132 {
+	_, g = read()
+	if *g.Partitions[0].Committed != 132 {
 		t.Errorf("%s", r.Body)
 	}
 	r.commitOffset("u", 1)

@@ -35,9 +35,9 @@ func TestALagThatLacksAPartitionIsALowerBound(t *testing.T) {
 
 func TestAnUnknownLagSortsAsTheWorst(t *testing.T) {
 	rows := []Row{
-		{ID: "unknown", LagBound: LagBound{MinLag: 1, LagIncomplete: true}},
-		{ID: "large", Lag: new(int64(900)), LagBound: LagBound{MinLag: 900}},
-		{ID: "uncommitted", Lag: new(int64(0)), LagBound: LagBound{LagIncomplete: true}},
+		{ID: "unknown", MinLag: 1, LagIncomplete: true},
+		{ID: "large", Lag: new(int64(900)), MinLag: 900},
+		{ID: "uncommitted", Lag: new(int64(0)), LagIncomplete: true},
 		{ID: "none", Lag: new(int64(0))},
 	}
 	sortRows(rows, "lag")

@@ -85,9 +85,9 @@ func list(r *backend.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := List{States: map[string]int{}, PageOnly: len(all.rows) > maxDetailedGroups, StuckGap: gr.reported.gap}
-	out.PermittedOnly = mayHideTopics(r)
-	out.Unknown = slices.Clone(all.missing.Unknown)
+	out := List{States: map[string]int{}, PageOnly: len(all.rows) > maxDetailedGroups, StuckGap: gr.reported.gap,
+		PermittedOnly: mayHideTopics(r),
+		Unknown:       slices.Clone(all.missing.Unknown)}
 	out.GroupsMissing = out.LacksCoordinators(metadata, kafka.ConsumerOffsetsTopic, "groups") || all.groupsMissing
 	out.LagIncomplete = out.GroupsMissing
 	var rows []Row
