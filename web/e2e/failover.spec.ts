@@ -1,6 +1,7 @@
-import { checkScreen, cli, createTopic, expect, stack, test, unique } from './harness';
+import { checkScreen, cli, createTopic, expect, rebalance, stack, test, unique } from './harness';
 
 test('the map shows a failover and the recovery as they happen', async ({ page }) => {
+  await rebalance();
   const topic = unique('payments');
   await cli('topics', ['--create', '--topic', topic, '--replica-assignment', '3:1:2,3:2:1,1:2:3']);
   await cli('topics', ['--create', '--topic', `${topic}-single`, '--replica-assignment', '3']);

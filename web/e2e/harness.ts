@@ -142,3 +142,6 @@ export const test = base.extend<{ guards: void }, { secure: Secure }>({
 
 export const createTopic = (name: string, partitions = 1, args: string[] = []) =>
   cli('topics', ['--create', '--topic', name, '--partitions', String(partitions), '--replication-factor', '3', ...args]);
+
+/** Evens out what other specs have left on the shared cluster, so that doctor finds no imbalance. */
+export const rebalance = () => run(['cluster', 'rebalance', '--bootstrap-server', stack().bootstrap, '--execute']);

@@ -1,8 +1,9 @@
-import { checkScreen, createTopic, expect, stack, startCli, test, unique } from './harness';
+import { checkScreen, createTopic, expect, rebalance, stack, startCli, test, unique } from './harness';
 
 test('the overview shows health, racks, the quorum and the rate of writes', async ({ page }) => {
   const topic = unique('clicks');
   await createTopic(topic, 12);
+  await rebalance();
   startCli('producer-perf-test', ['--topic', topic, '--num-records', '1000000', '--record-size', '200', '--throughput', '500']);
   await page.goto('/');
   await expect(page.getByRole('group', { name: 'Health' })).toContainText('Healthy');
