@@ -62,6 +62,7 @@ test('a topic is created, configured, grown, emptied and deleted', async ({ page
   await page.getByRole('link', { name: 'Topics' }).first().click();
   await page.getByLabel('Show internal topics').check();
   await expect(page.getByRole('link', { name: '_schemas' })).toBeVisible();
+  await page.getByRole('searchbox').fill(topic); // other specs fill the first page
   await expect(page.getByRole('row', { name: topic }).getByRole('cell')).toHaveText([
     topic,
     'Healthy',
