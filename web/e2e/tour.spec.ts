@@ -28,6 +28,8 @@ test('a record with a schema is produced, found by a field and copied', async ({
   await dialog.getByLabel('Value', { exact: true }).fill(JSON.stringify({ payer: MARKUP, amount: 159.78 }));
   await checkScreen(page, 'tour-produce');
   await dialog.getByRole('button', { name: 'Send', exact: true }).click();
+  await dialog.getByLabel('Write the value with this encoding anyway').check(); // the first record has no schema
+  await dialog.getByRole('button', { name: 'Send', exact: true }).click();
   await expect(rows).toHaveCount(2);
 
   await page.getByRole('textbox', { name: 'Expression' }).fill('value.amount > 100');
@@ -46,7 +48,7 @@ test('a record with a schema is produced, found by a field and copied', async ({
 });
 
 test('each page of the navigation shows the cluster', async ({ page }) => {
-  const [topic, group] = [unique('orders'), unique(MARKUP)];
+  const [topic, group] = [unique('0-orders'), unique(MARKUP)]; // both sort before the names of other specs
   await createTopic(topic);
   await cli('consumer-groups', ['--reset-offsets', '--group', group, '--topic', topic, '--to-earliest', '--execute']);
   const pages = {
