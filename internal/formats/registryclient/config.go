@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"net/http"
 	"net/url"
 	"strings"
 
@@ -17,7 +18,21 @@ type Config struct {
 	URLs []string
 	// Authorization is the value of that header, or "".
 	Authorization string
-	TLS           *tls.Config
+	// Audience is sent with a bearer token.
+	Audience Audience
+	TLS      *tls.Config
+}
+
+// Audience tells Confluent Cloud which registry and which identity pool a token is for. Either may be empty.
+type Audience struct{ Cluster, IdentityPool string }
+
+func (a Audience) addTo(header http.Header) {
+	if a.Cluster != "" {
+		header.Set("Target-Sr-Cluster", a.Cluster)
+	}
+	if a.IdentityPool != "" {
+		header.Set("Confluent-Identity-Pool-Id", a.IdentityPool)
+	}
 }
 
 // ReadConfig reads the properties of Confluent's clients: schema.registry.url, basic.auth.*,
@@ -59,6 +74,7 @@ func ReadConfig(property func(name string) string) (c Config, err error) {
 	}
 	if token := credential("bearer.auth.token"); token != "" {
 		c.Authorization = "Bearer " + token
+		c.Audience = Audience{Cluster: credential("bearer.auth.logical.cluster"), IdentityPool: credential("bearer.auth.identity.pool.id")}
 	} else if userInfo != "" {
 		c.Authorization = BasicAuthorization(userInfo)
 	}

@@ -80,6 +80,7 @@ func (i Inheritance) NewClient(property func(name string) string, newHTTP func(h
 	}
 	if !hasLogin {
 		own.Authorization = i.Worker.Authorization
+		own.Audience = i.Worker.Audience
 		own.TLS.Certificates = i.Worker.TLS.Certificates
 	}
 	return i.withLogins(New(own)), nil

@@ -132,6 +132,7 @@ func (c *Client) send(ctx context.Context, out outgoing, response any) error {
 	}
 	if out.authorization != "" {
 		request.Header.Set("Authorization", out.authorization)
+		c.config.Audience.addTo(request.Header)
 	}
 	if c.authorize != nil {
 		if err := c.authorize(request); err != nil {

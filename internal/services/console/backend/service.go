@@ -16,6 +16,7 @@ import (
 
 	"barnabas/internal/base/httpclient"
 	"barnabas/internal/base/phrase"
+	"barnabas/internal/formats/registryclient"
 	"barnabas/internal/httpd"
 )
 
@@ -27,7 +28,9 @@ type Endpoint struct {
 	URLs []string
 	// Authorization is the value of that header. If it is empty, a user's own credentials are sent.
 	Authorization string
-	TLS           *tls.Config
+	// Audience applies only to a schema registry.
+	Audience registryclient.Audience
+	TLS      *tls.Config
 }
 
 func (e Endpoint) as(login Login) Endpoint {
