@@ -15,13 +15,15 @@
 //  1. The source is only read.
 //  2. No id or version of the target gets another schema, and no permanent deletion is requested.
 //  3. At most one subject is in IMPORT mode. If a killed copy leaves it so, the next plan repairs that.
-//  4. A copy succeeds only when a plan from a fresh read of both registries' versions is empty.
+//  4. A copy succeeds only when a plan from a fresh read of both registries' versions is empty, and no version
+//     depends on encryption keys, which stay in the source.
 //
 // Files:
 //
 //	versions.go  reading all versions of a registry
 //	settings.go  reading and comparing configurations and modes
 //	compare.go   whether two versions have the same schema
+//	encryption.go  the subjects whose keys are not copied
 //	plan.go      the steps and the conflicts
 //	execute.go   running the steps, and the final check
 package schemacopy

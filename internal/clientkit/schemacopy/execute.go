@@ -6,9 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"reflect"
 	"slices"
+	"strings"
 	"time"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/formats/registryclient"
 	"barnabas/internal/formats/schemas"
 )
@@ -25,12 +28,12 @@ const (
 func (c *Copier) Execute(ctx context.Context, p *Plan) (*Plan, error) {
 	for pass := 0; len(p.Conflicts) == 0; pass++ {
 		if len(p.Steps) == 0 {
-			return p, c.verifyIDs(ctx, p.source)
+			return p, errors.Join(c.verifyIDs(ctx, p.source), errors.Join(p.LeftBehind...))
 		}
 		if pass == maxPasses {
 			var left []error
 			for _, step := range p.Steps {
-				left = append(left, fmt.Errorf("not done, because the source keeps changing or the target does not store it: %s", step))
+				left = append(left, p.explainUndone(step))
 			}
 			return nil, errors.Join(left...)
 		}
@@ -43,6 +46,18 @@ func (c *Copier) Execute(ctx context.Context, p *Plan) (*Plan, error) {
 		}
 	}
 	return nil, errors.Join(p.Conflicts...)
+}
+
+// explainUndone says why a step is still needed after all passes. The source's settings are read only once, so for
+// those the cause is the target.
+func (p *Plan) explainUndone(step Step) error {
+	if step.Action != Configure || step.config == nil {
+		return fmt.Errorf("not done, because the source keeps changing or the target does not store it: %s", step)
+	}
+	have := p.targetSettings[step.Scope].config
+	names := slices.DeleteFunc(sorting.Keys(step.config), func(name string) bool { return reflect.DeepEqual(have[name], step.config[name]) })
+	return fmt.Errorf("not done, because the target does not store it: %s; the target ignores %s, and --schemas-only copies without any settings",
+		step, strings.Join(names, ", "))
 }
 
 // runSteps goes on after a step that the target refuses, so that one schema does not block all others.

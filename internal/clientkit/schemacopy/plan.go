@@ -63,6 +63,8 @@ type Plan struct {
 	Steps []Step
 	// Conflicts keep the plan from being executed.
 	Conflicts []error
+	// LeftBehind names what the schemas depend on and no step can copy. Execute copies the rest, and then fails with it.
+	LeftBehind []error
 	// Warnings name the differences that the steps leave.
 	Warnings []string
 	// Versions is the number of the source's versions.
@@ -85,7 +87,7 @@ func (c *Copier) Plan(ctx context.Context) (*Plan, error) {
 		// The cause is not wrapped, because a caller would take a registry's error for the target's.
 		return nil, fmt.Errorf("cannot read the source %s: %s", c.Source.Address(), err.Error())
 	}
-	p := &Plan{Versions: len(source.versions), source: source, targetSettings: map[string]settings{}}
+	p := &Plan{Versions: len(source.versions), LeftBehind: source.missingKeys(), source: source, targetSettings: map[string]settings{}}
 	p.target, err = readInventory(ctx, c.Target)
 	if err == nil {
 		err = readSettings(ctx, c.Target, source.scopes, p.targetSettings)

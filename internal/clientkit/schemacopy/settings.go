@@ -61,7 +61,8 @@ func readScope(ctx context.Context, c *registryclient.Client, scope string) (s s
 		return s, fmt.Errorf("the configuration of %s: %w", nameOf(scope), err)
 	}
 	level := s.config["compatibilityLevel"]
-	if level == "NONE" && scope != "" { // Apicurio Registry also says so for a subject without a level
+	// For a subject without a level, Apicurio Registry fills in NONE and Confluent's registry BACKWARD.
+	if (level == "NONE" || level == "BACKWARD") && scope != "" {
 		level, err = c.Compatibility(ctx, scope)
 	}
 	if level != nil {

@@ -108,13 +108,23 @@ func runCopy(c *short.Call, copier *schemacopy.Copier) error {
 	if c.Has("execute") {
 		plan, err = copier.Execute(c.Context, plan)
 		if err != nil {
+			if plan != nil {
+				printWarnings(c, plan)
+			}
 			return err
 		}
 		result = "Verified: the target has the source's " + phrase.Counted(plan.Versions, "version") + ", with the same ids and schemas."
 	}
+	for _, missing := range plan.LeftBehind {
+		c.Warnf("%s", tool.Printable(missing.Error()))
+	}
+	printWarnings(c, plan)
+	c.Printf("%s\n", result)
+	return nil
+}
+
+func printWarnings(c *short.Call, plan *schemacopy.Plan) {
 	for _, warning := range plan.Warnings {
 		c.Warnf("%s", tool.Printable(warning))
 	}
-	c.Printf("%s\n", result)
-	return nil
 }
