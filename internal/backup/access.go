@@ -28,9 +28,9 @@ const absentTopic = "barnabas-backup-probe"
 func (a *admin) readACLs(ctx context.Context, s *settings) {
 	acls, err := a.Admin.DescribeACLs(ctx, client.ACLFilter{})
 	s.access.Authorizer = !errors.Is(err, kerr.SecurityDisabled)
-	if s.access.Authorizer && !s.checkRead("the ACLs", err) {
+	if s.access.Authorizer && !a.checkSetting(s, ACLs, "the ACLs", err) {
 		s.access.ACLsUnknown = s.access.ACLs == nil
-		if errors.Is(err, client.ErrClusterAuthorization) {
+		if errors.Is(err, client.ErrClusterAuthorization) && !a.acceptsDenial(ACLs, err) {
 			s.lack("the groups that the principal may not describe", errors.New("listing all needs DESCRIBE on the cluster"))
 		}
 		return
@@ -48,7 +48,7 @@ func (a *admin) readACLs(ctx context.Context, s *settings) {
 
 func (a *admin) readQuotas(ctx context.Context, s *settings) {
 	quotas, err := a.Admin.DescribeClientQuotas(ctx, client.QuotaFilter{})
-	if !s.checkRead("the quotas", err) {
+	if !a.checkSetting(s, Quotas, "the quotas", err) {
 		return
 	}
 	byEntity := map[string]state.Quota{}
@@ -67,7 +67,7 @@ func (a *admin) readQuotas(ctx context.Context, s *settings) {
 
 func (a *admin) readUsers(ctx context.Context, s *settings) {
 	users, err := a.Admin.DescribeUserSCRAMCredentials(ctx)
-	if !s.checkRead("the names of the SCRAM users", err) {
+	if !a.checkSetting(s, Users, "the names of the SCRAM users", err) {
 		return
 	}
 	s.access.Users = nil

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"barnabas/client"
@@ -16,7 +17,8 @@ import (
 // admin reads the state that does not come from fetched batches: configurations, access rules and the state of groups.
 type admin struct {
 	*inspect.Cluster
-	scope Scope
+	scope       Scope
+	allowDenied []Setting
 }
 
 // settings is the state of a cluster that belongs to no topic. What cannot be read keeps its last value.
@@ -84,17 +86,36 @@ func (s *settings) checkRead(what string, err error) bool {
 		s.warn("The backup does not have %s: %v", what, err)
 	default:
 		s.lack(what, err)
-		denied := errors.Is(err, client.ErrClusterAuthorization) || errors.Is(err, client.ErrGroupAuthorization)
-		s.transient = s.transient || !denied
+		s.transient = s.transient || !isDenial(err)
 	}
 	return err == nil
+}
+
+// checkSetting is checkRead for a request whose denial the user can accept.
+func (a *admin) checkSetting(s *settings, kind Setting, what string, err error) bool {
+	if a.acceptsDenial(kind, err) {
+		s.warn("The backup does not have %s, which allow.denied accepts: %v", what, err)
+		return false
+	}
+	return s.checkRead(what, err)
+}
+
+func (a *admin) acceptsDenial(kind Setting, err error) bool {
+	return isDenial(err) && slices.Contains(a.allowDenied, kind)
+}
+
+// isDenial reports whether a request has failed, and only for lack of permission.
+func isDenial(err error) bool {
+	return err != nil && !slices.ContainsFunc(adminconn.SplitErrors(err), func(err error) bool {
+		return !errors.Is(err, client.ErrClusterAuthorization) && !errors.Is(err, client.ErrGroupAuthorization)
+	})
 }
 
 // readDefaults reads the dynamic defaults of all brokers. Of a sensitive one it keeps only the name.
 func (a *admin) readDefaults(ctx context.Context, s *settings) {
 	resource := client.BrokerConfigs("")
 	described, err := a.Admin.DescribeConfigs(ctx, resource)
-	if !s.checkRead("the defaults of the brokers", err) {
+	if !a.checkSetting(s, Defaults, "the defaults of the brokers", err) {
 		return
 	}
 	s.defaults = nil

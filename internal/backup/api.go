@@ -31,6 +31,8 @@ type Options struct {
 	Expected map[string]*regexp.Regexp
 	// ConnectConfigs includes the records of Connect's configuration and status topics, which can hold passwords.
 	ConnectConfigs bool
+	// AllowDenied has the settings whose denial is a warning, and leaves a point complete.
+	AllowDenied []Setting
 	// Retention is how long restore points are kept, and Interval the time from the beginning of a
 	// round of Run to the next. Zero stands for the default.
 	Retention, Interval time.Duration
@@ -42,6 +44,21 @@ type Options struct {
 	// errors of rounds go to the caller instead. It may be nil.
 	Log *slog.Logger
 }
+
+// Setting names a kind of state that belongs to no topic, and that a managed service may withhold from all users.
+type Setting string
+
+// The kinds of settings.
+const (
+	ACLs         Setting = "acls"
+	Quotas       Setting = "quotas"
+	Users        Setting = "users"
+	Defaults     Setting = "defaults"
+	GroupConfigs Setting = "group.configs"
+)
+
+// AllSettings returns the kinds of settings.
+func AllSettings() []Setting { return []Setting{ACLs, Quotas, Users, Defaults, GroupConfigs} }
 
 // Scope chooses the topics whose records are copied: those that match Include and not Exclude. The
 // expressions are used as they are, so the caller anchors them. Exclude may be nil.

@@ -96,6 +96,9 @@ func (r *round) handlePiece(ctx context.Context, p *partition, piece source.Piec
 		p.fail(errRestarted)
 		return false, nil
 	}
+	if r.hasFences() && t.isCompacted() {
+		p.countFences(piece)
+	}
 	aborted, err := p.followTransactions(piece)
 	if err != nil && t.Kind == state.Followed {
 		r.stopFollowing(err)

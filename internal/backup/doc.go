@@ -26,6 +26,7 @@
 //   - Recopy: a new copy of a compacted partition, which is read between rounds and replaces the older ones.
 //   - History: the batches that a log has at its offsets. A truncation, as after an unclean election, begins another.
 //   - Sparse: a range of offsets is sparse if some of them have no record, as after compaction.
+//   - Fence: the batch with which Redpanda begins a transaction in a partition. It has an offset, but is never sent.
 //   - Scope: the topics whose records are copied. The user chooses them.
 //   - Protected: a record is protected if the point can restore it. Lost offsets are those that retention deleted
 //     before they were copied.
@@ -82,6 +83,7 @@
 //	restored_topics.go  adds the unused offsets of a restored topic to its configuration
 //	partition.go  the progress of one partition
 //	copy.go       fetches and stores batches
+//	unsent.go     tells offsets that a source never sends from those that compaction has removed
 //	lost.go       keeps the ranges that were deleted before they were copied
 //	roles.go      recognizes schemas and Connect's topics
 //	history.go    notices truncated and replaced logs

@@ -50,7 +50,7 @@ func (a *admin) readGroupConfigs(ctx context.Context, s *settings) {
 	if err == nil {
 		err = adminconn.ResponseError(response.ErrorCode, nil)
 	}
-	if !s.checkRead("the configurations of groups", err) {
+	if !a.checkSetting(s, GroupConfigs, "the configurations of groups", err) {
 		return
 	}
 	var ids []string
@@ -58,7 +58,7 @@ func (a *admin) readGroupConfigs(ctx context.Context, s *settings) {
 		ids = append(ids, r.Name)
 	}
 	configs, err := a.Configs(ctx, client.GroupConfigs, ids)
-	s.checkRead("a configuration", err)
+	a.checkSetting(s, GroupConfigs, "a configuration", err)
 	groups := map[string]state.Group{}
 	for _, id := range ids {
 		group := s.groups[id]

@@ -35,7 +35,7 @@ func check(t *testing.T, err error) {
 	}
 }
 
-func connect(t *testing.T, node *kafkatest.Node) *inspect.Cluster {
+func connect(t *testing.T, node interface{ Addr() string }) *inspect.Cluster {
 	var conn *adminconn.Conn
 	properties := client.Properties{"bootstrap.servers": node.Addr()}
 	admin := must(client.NewAdmin(properties, client.Option(func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { conn = c } })))

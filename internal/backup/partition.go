@@ -45,6 +45,9 @@ type attemptState struct {
 	// gotBatches is set if this attempt has fetched batches, and sparse if some of their offsets had no record.
 	// Progress.Sparse, in contrast, stays set across attempts until the point's end moves.
 	gotBatches, sparse bool
+	// wasSparse is Progress.Sparse before the attempt.
+	wasSparse bool
+	fences    fenceCount
 }
 
 func (p *partition) String() string { return fmt.Sprintf("%s-%d", p.topic.Name, p.id.Partition) }

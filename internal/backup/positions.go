@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -87,6 +88,20 @@ func (r *round) stopFollowing(cause error) {
 	r.followErr = cause
 	r.followDue = r.now().Add(followRetryDelay)
 	r.requestRetry("%s: %w", kafka.ConsumerOffsetsTopic, cause)
+}
+
+// followAdvice says what the user can do if __consumer_offsets is not followed. A listing omits the topic both if the
+// backup may not describe it and if the vendor hides it.
+func (r *round) followAdvice() string {
+	const limit = "A planned move is not affected."
+	switch {
+	case errors.Is(r.followErr, errUnsentCommits):
+		return "Redpanda does not send the transactions in that topic, and no permission changes that. " + limit
+	case r.followErr == nil:
+		return "The source does not list that topic. Some vendors, such as Confluent Cloud, hide it, and no permission changes that. " +
+			"Elsewhere the backup needs DESCRIBE and READ on it. " + limit
+	}
+	return "It needs DESCRIBE and READ on that topic."
 }
 
 func (r *round) rereadOffsets() {

@@ -148,7 +148,7 @@ func (r *round) collectDiagnostics() {
 		r.addAll(r.committed.diagnostics)
 	}
 	if r.cluster.MayRepeat {
-		r.warn("Exactly-once applications may repeat records after a restore, because the backup cannot read %s. It needs DESCRIBE and READ on that topic.", kafka.ConsumerOffsetsTopic)
+		r.warn("Exactly-once applications may repeat records after a restore, because the backup cannot read %s. %s", kafka.ConsumerOffsetsTopic, r.followAdvice())
 	}
 	for _, text := range sorting.Keys(r.Expected) {
 		if !slices.ContainsFunc(r.topics, func(t *topic) bool { return r.Expected[text].MatchString(t.Name) }) {

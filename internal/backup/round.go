@@ -87,7 +87,7 @@ func (r *round) run(ctx context.Context) error {
 		r.readPositionEnds,
 		r.list, r.readRecordEnds,
 		r.readSchemaEnds,
-		r.checkHistories, r.fetch, r.findVersion1,
+		r.checkHistories, r.fetch, r.explainUnsent, r.findVersion1,
 		r.readSettingsOfNewTopics,
 	}
 	for _, step := range steps {
@@ -114,7 +114,7 @@ func (r *round) prepare(ctx context.Context) error {
 	r.blockedBy = nil
 	clear(r.removedTopics)
 	for p := range r.partitionsToFetch {
-		p.attemptState = attemptState{start: p.Start, epoch: kafka.NoLeaderEpoch, err: p.topic.metadataErr}
+		p.attemptState = attemptState{start: p.Start, epoch: kafka.NoLeaderEpoch, err: p.topic.metadataErr, wasSparse: p.Progress.Sparse}
 	}
 	return nil
 }
@@ -252,6 +252,8 @@ func (r *round) evaluateAttempt() {
 			r.requestRetry("partition %s: %w", p, p.err)
 		case p.err != nil:
 			r.blockedBy = cmp.Or(r.blockedBy, fmt.Errorf("partition %s: %w", p, p.err))
+		case r.hasUnsentCommits(p):
+			refusal = errUnsentCommits
 		case p.sparse:
 			r.requestRetry("partition %s was compacted during the round", p)
 		}

@@ -44,7 +44,7 @@ func New(o Options) *Runner {
 	return &Runner{
 		Options:   o,
 		logs:      source.New(o.Cluster),
-		admin:     &admin{Cluster: o.Cluster, scope: o.Scope},
+		admin:     &admin{Cluster: o.Cluster, scope: o.Scope, allowDenied: o.AllowDenied},
 		location:  journal.Location{Store: o.Bucket.Store(), Prefix: o.Bucket.Prefix()},
 		format:    journal.WriterOptions{MaxPause: state.MaxPause},
 		now:       func() time.Time { return time.Now().UTC() },

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/backup/state"
 	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/protocol/kafka"
 )
@@ -123,7 +124,8 @@ func IsTrue(value string) bool { return strings.EqualFold(strings.TrimSpace(valu
 // configsPerRequest keeps a response below a few megabytes.
 const configsPerRequest = 500
 
-// Configs describes resources of one kind. The error names those that are not in the result.
+// Configs describes resources of one kind, with the vendors' values translated as in a restore point. The error names
+// those that are not in the result.
 func (c *Cluster) Configs(ctx context.Context, kind func(string) client.ConfigResource, names []string) (map[string]Config, error) {
 	configs := map[string]Config{}
 	var failures []error
@@ -154,12 +156,13 @@ func configOf(entries []client.ConfigEntry) Config {
 		if e.Sensitive || e.Null {
 			continue
 		}
-		config.Effective[e.Name] = e.Value
+		value := state.TranslateConfig(e.Name, e.Value)
+		config.Effective[e.Name] = value
 		if e.Source == "DYNAMIC_DEFAULT_BROKER_CONFIG" {
 			config.ClusterDefaults = append(config.ClusterDefaults, e.Name)
 		}
 		if strings.Contains(e.Source, "TOPIC_CONFIG") || strings.Contains(e.Source, "GROUP_CONFIG") {
-			config.Own[e.Name] = e.Value
+			config.Own[e.Name] = value
 		}
 	}
 	return config

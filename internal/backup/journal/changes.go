@@ -104,6 +104,9 @@ func (c *changes) applyTo(s *state.State) {
 		s.Access = *c.Access
 	}
 	c.Topics.applyTo(s.Topics)
+	for _, r := range c.Topics.Set {
+		s.Topics[r.Key] = r.Value.Translated()
+	}
 	c.Partitions.applyTo(s.Partitions)
 	c.Segments.applyTo(s.Segments)
 	c.Groups.applyTo(s.Groups)

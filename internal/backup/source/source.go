@@ -101,8 +101,8 @@ func (s *Source) learn(metadata *kmsg.MetadataResponse) (Listing, error) {
 			continue
 		}
 		if kafka.UUID(t.TopicID).IsZero() {
-			return Listing{}, fmt.Errorf("the cluster is too old: a backup needs Apache Kafka 3.0 or later, and the brokers report no id for topic %s. "+
-				"Upgrade them, and raise inter.broker.protocol.version if it is set", *t.Topic)
+			return Listing{}, fmt.Errorf("the cluster is too old: a backup needs Apache Kafka 3.0 or later, or Redpanda 25.3 or later, and the brokers report no id for topic %s. "+
+				"Upgrade them, and raise Apache Kafka's inter.broker.protocol.version if it is set", *t.Topic)
 		}
 		listing.Topics[*t.Topic] = inspect.TopicOf(t)
 		r := &routes{name: *t.Topic, leaders: make([]leader, len(t.Partitions))}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math"
 	"regexp"
+	"slices"
 	"strings"
 
 	"barnabas/client"
@@ -50,6 +51,7 @@ func readConfig(properties map[string]string, log *slog.Logger) (config, error) 
 		Scope:            backup.Scope{Include: union(topics), Exclude: union(readTopics(s, "topics.exclude", ""))},
 		Expected:         topics,
 		ConnectConfigs:   s.Bool("include.connect.configs", false),
+		AllowDenied:      readAllowDenied(s),
 		Interval:         s.Millis("interval.ms", backup.DefaultInterval),
 		Retention:        s.Millis("retention.ms", backup.DefaultRetention),
 		CheckInterval:    s.Millis("check.interval.ms", backup.DefaultCheckInterval),
@@ -61,6 +63,17 @@ func readConfig(properties map[string]string, log *slog.Logger) (config, error) 
 		s.Fail(errors.New("topics must be a list of names or regular expressions"))
 	}
 	return c, s.Finish(log)
+}
+
+func readAllowDenied(s *httpd.Settings) (kinds []backup.Setting) {
+	for _, item := range s.List("allow.denied", "") {
+		kind := backup.Setting(item)
+		if !slices.Contains(backup.AllSettings(), kind) {
+			s.Fail(fmt.Errorf("allow.denied: %q is not one of %v", item, backup.AllSettings()))
+		}
+		kinds = append(kinds, kind)
+	}
+	return kinds
 }
 
 func newSettings(properties map[string]string) *httpd.Settings {

@@ -108,7 +108,8 @@ func (s *service) problems(current backup.Status, now time.Time) []status.Proble
 	}
 	if len(current.Point.Lacks) > 0 {
 		add(status.Warning, "The newest restore point is incomplete. It lacks:",
-			"Check the partitions' leaders and the backup's permissions, unless it is copying a backlog.", current.Point.Lacks...)
+			"Check the partitions' leaders and the backup's permissions, unless it is copying a backlog. "+
+				"If the source denies a kind of settings to all users, such as quotas, name it in allow.denied.", current.Point.Lacks...)
 	}
 	if open := age(current.OldestTransaction, now); open > longTransaction {
 		add(status.Warning, fmt.Sprintf("A transaction has been open for %v, and restore points leave it out.", open.Round(time.Second)),
