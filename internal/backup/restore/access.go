@@ -29,8 +29,8 @@ func (p *Plan) planAccess(ctx context.Context) error {
 		return err
 	case len(p.options.Topics) == 0:
 		return errors.Join(p.planDefaults(ctx), p.planQuotas(ctx), p.planGroupConfigs(ctx, p.point.Groups), p.planUsers(ctx))
-	case p.options.Promotion != nil:
-		return errors.Join(p.planDefaults(ctx), p.planGroupConfigs(ctx, p.promotedGroups()), p.planUsers(ctx))
+	case p.options.Rules.settingsWithTopics:
+		return errors.Join(p.planDefaults(ctx), p.planGroupConfigs(ctx, p.groupsOfTopics()), p.planUsers(ctx))
 	}
 	return nil
 }
@@ -48,13 +48,13 @@ func applies(acl client.ACL, topic string) bool {
 
 // wantedACLs returns the ACLs that the target should get. For the whole cluster, those are all ACLs of the point.
 // For selected topics, they are the ACLs that applied to those topics. A prefix or a wildcard could also open
-// other topics of the target, so each becomes a literal ACL of the topic's name in the target. A promotion keeps
-// them as they are.
+// other topics of the target, so each becomes a literal ACL of the topic's name in the target, unless the
+// rules keep the patterns.
 func (p *Plan) wantedACLs() []client.ACL {
 	var wanted []client.ACL
 	for _, saved := range p.point.Access.ACLs {
 		acl := client.ACL(saved)
-		if p.options.omits(acl) {
+		if p.options.Rules.omits(acl) {
 			continue
 		}
 		if len(p.options.Topics) == 0 {
@@ -62,9 +62,7 @@ func (p *Plan) wantedACLs() []client.ACL {
 			continue
 		}
 		for _, t := range p.Topics {
-			// A standby follows the source's ACLs unchanged. If the source revoked this ACL later, the standby
-			// would delete it too, but would keep a literal copy of it.
-			if applies(acl, t.Source) && p.options.Promotion != nil {
+			if applies(acl, t.Source) && p.options.Rules.keepsACLPatterns {
 				wanted = append(wanted, acl)
 			} else if applies(acl, t.Source) {
 				wanted = append(wanted, literal(acl, t.Name))
@@ -290,4 +288,17 @@ func (e *execution) applyAccess(ctx context.Context) error {
 		return fmt.Errorf("configure the groups: %w", err)
 	}
 	return nil
+}
+
+// groupsOfTopics returns the groups whose configurations come with the selected topics.
+func (p *Plan) groupsOfTopics() map[string]state.Group {
+	groups := map[string]state.Group{}
+	for _, t := range p.Topics {
+		for _, id := range t.groups() {
+			if group, configured := p.point.Groups[id]; configured {
+				groups[id] = group
+			}
+		}
+	}
+	return groups
 }

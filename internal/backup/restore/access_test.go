@@ -35,7 +35,7 @@ func TestACLsOfSelectedTopicsOpenNoOtherTopic(t *testing.T) {
 		"the whole cluster": {want: saved},
 		"one topic":         {options: Options{Topics: []string{"orders"}}, want: []client.ACL{ordersACL, ordersACL, ordersACL}},
 		"under a new name":  {options: Options{Topics: []string{"orders"}, As: "copy"}, want: []client.ACL{copyACL, copyACL, copyACL}},
-		"a promotion":       {options: Options{Topics: []string{"orders"}, Promotion: promotion}, want: []client.ACL{ordersACL, prefixACL}},
+		"a promotion":       {options: Options{Topics: []string{"orders"}, Rules: rulesOf(promotion)}, want: []client.ACL{ordersACL, prefixACL}},
 	} {
 		p, orders := newOrdersPlan()
 		p.options = c.options

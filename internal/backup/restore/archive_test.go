@@ -137,7 +137,7 @@ func TestThePlanWarnsOfCopiedRecordsThatTheRetentionWouldDelete(t *testing.T) {
 			b.write(b.create("orders"), -10*day, 0)
 			b.create("without-records")
 			b.commit(0)
-			p := choose(t, b.newPlan(Options{Promotion: c.promotion}))
+			p := choose(t, b.newPlan(Options{Rules: rulesOf(c.promotion)}))
 			p.defaults = map[string]string{"cleanup.policy": "delete", c.key: c.value}
 			check(t, p.planCopiedRecords(t.Context()))
 			for _, topic := range p.Topics {

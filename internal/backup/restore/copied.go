@@ -44,8 +44,8 @@ func (p *Plan) planCopiedRecords(ctx context.Context) error {
 			copied = append(copied, t)
 		}
 	}
-	if p.options.Promotion != nil {
-		p.countPromoted(copied)
+	if p.options.Rules.recordsAreLoaded {
+		p.countLoaded(copied)
 	} else if len(copied) > 0 && !p.point.isGeneration() {
 		if err := p.measure(ctx, copied); err != nil {
 			return err
@@ -170,5 +170,15 @@ func (p *Plan) sampleOldest(ctx context.Context, samples map[state.PartitionID]*
 func (p *Plan) checkOldest(t *Topic, oldest kafka.TimestampMs) {
 	if oldest >= 0 && oldest < p.expiry(t) {
 		t.warnOfExpiry("its first records, from " + formatTime(time.UnixMilli(oldest)) + ", are")
+	}
+}
+
+// countLoaded replaces measure if the target has nearly all the bytes. Its records are as old as the source's.
+func (p *Plan) countLoaded(topics []*Topic) {
+	for _, t := range topics {
+		t.Records = t.countOffsets()
+		if t.Records > 0 && p.point.Ended.UnixMilli() < p.expiry(t) {
+			t.warn("Topic %s: the restore point is older than retention.ms, so the brokers will delete all its records. barnabas cluster restore --config retention.ms=-1 keeps them.", t.Name)
+		}
 	}
 }

@@ -70,8 +70,8 @@ func (p *Plan) planDefaults(ctx context.Context) error {
 		// If the target forbids a default, its operator has decided against it, and a warning is enough. An
 		// internal error of the target is no such decision. It counts as a loss, and the next run tries again.
 		report := p.warn
-		if errors.Is(cause, kerr.UnknownServerError) && p.options.Promotion != nil {
-			return fmt.Errorf("check the default %s: %w", key, cause) // A finished promotion has no next run.
+		if errors.Is(cause, kerr.UnknownServerError) && p.options.Rules.hasNoNextRun {
+			return fmt.Errorf("check the default %s: %w", key, cause)
 		}
 		if errors.Is(cause, kerr.UnknownServerError) {
 			report = p.lose

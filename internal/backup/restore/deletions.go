@@ -38,14 +38,11 @@ func (p *Plan) describeDeletions(ctx context.Context) error {
 		return nil
 	}
 	deletions := p.listDeletions()
-	if len(deletions) == 0 || p.options.sourceHasStopped() {
+	if len(deletions) == 0 || p.options.Rules.sourceHasStopped {
 		return nil
 	}
-	if promotion := p.options.Promotion; promotion != nil {
-		// The report of the promotion names the deleted topics, so only the check remains. A topic that the
-		// standby does not have any more is left out of it: an operator who removes it there confirms the
-		// deletion.
-		return p.checkMassDeletion(ctx, slices.DeleteFunc(deletions, func(d deletion) bool { return !promotion.Deleted[d.id] }))
+	if rules := p.options.Rules.deletions; rules != nil {
+		return p.checkMassDeletion(ctx, slices.DeleteFunc(deletions, func(d deletion) bool { return !rules.counted[d.id] }))
 	}
 	var named []string
 	for _, d := range slices.Backward(deletions[max(0, len(deletions)-maxNamedDeletions):]) {
@@ -109,10 +106,12 @@ func (p *Plan) checkMassDeletion(ctx context.Context, deletions []deletion) erro
 		return sourceError(err)
 	}
 	gone := slices.DeleteFunc(burst, func(d deletion) bool { return !slices.Contains(established, d.id) })
-	if 2*len(gone) > len(established) && p.options.Promotion != nil {
-		p.lose("%d of the cluster's %d topics were deleted after %s, and are not promoted. If that was an accident, promote them with --deleted first.",
-			len(gone), len(established), formatTime(before.Began))
-	} else if 2*len(gone) > len(established) {
+	if 2*len(gone) <= len(established) {
+		return nil
+	}
+	if rules := p.options.Rules.deletions; rules != nil {
+		p.lose(rules.loss, len(gone), len(established), formatTime(before.Began))
+	} else {
 		p.lose("%d of the cluster's %d topics were deleted after %s, and are not restored. --at %s restores the cluster as it was before. If the deletion was intended, use --generation %d.",
 			len(gone), len(established), formatTime(before.Began), formatExactTime(before.Ended), p.Generation)
 	}
@@ -165,8 +164,7 @@ func largestBurst(deletions []deletion) (largest []deletion) {
 // point's settings (invariant 12). It looks at the point and not at what the target lacks, so that a
 // finished restore can be repeated.
 func (p *Plan) refuseEmptyRestore() {
-	// A promotion also ends the following, and earlier ones may have taken all topics.
-	if len(p.Topics) > 0 || len(p.options.Topics) > 0 || p.options.Promotion != nil {
+	if len(p.Topics) > 0 || len(p.options.Topics) > 0 || p.options.Rules.allowsNoTopic {
 		return
 	}
 	defaults := len(p.point.Cluster.Defaults)

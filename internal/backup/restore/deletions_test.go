@@ -107,7 +107,7 @@ func TestAPromotionCountsTheDeletedTopicsThatTheStandbyStillHas(t *testing.T) {
 		"a planned switch": {promotion: Promotion{Deleted: all, SourceHasStopped: true}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := choose(t, b.newPlan(Options{Generation: 3, Promotion: &c.promotion}))
+			p := choose(t, b.newPlan(Options{Generation: 3, Rules: rulesOf(&c.promotion)}))
 			check(t, p.describeDeletions(t.Context()))
 			wantReport(t, p.findings, nil, c.want...)
 		})
@@ -124,7 +124,7 @@ func TestARestoreOfNothingIsRefused(t *testing.T) {
 		"a topic":       {change: unchanged},
 		"nothing":       {change: noTopic, want: []string{nothing}},
 		"a wrong name":  {change: both(noTopic, onlyOrders)},
-		"a promotion":   {change: both(noTopic, func(p *Plan, _ *Topic) { p.options.Promotion = &Promotion{} })},
+		"a promotion":   {change: both(noTopic, func(p *Plan, _ *Topic) { p.options.Rules = rulesOf(&Promotion{}) })},
 		"only settings": {change: both(noTopic, settings)},
 		"only the automatic default": {want: []string{nothing},
 			change: both(noTopic, func(p *Plan, _ *Topic) { p.point.Cluster.Defaults = map[string]string{"min.insync.replicas": "1"} })},

@@ -64,7 +64,9 @@
 //	incarnations.go  chooses among the topics that have had one name
 //	earlier.go       recognizes the topics of earlier runs
 //	earlier_cut.go   recognizes and continues a cut by time
-//	promotion.go     what is different if the topics are those of a standby
+//	rules.go         the choices that a caller can make differently
+//	promotion.go     the rules that finish the topics of a standby
+//	configurer.go    gives the topics of a standby the configurations of a restore
 //	outage.go        a time without a restore point; outage_topics.go, outage_partition.go and
 //	                 outage_transactions.go cut later records at it, and outage_report.go reports the result
 //	deletions.go     the topics that were deleted before the point

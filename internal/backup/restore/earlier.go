@@ -7,6 +7,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
+	"maps"
+	"slices"
 	"time"
 
 	"barnabas/client"
@@ -187,4 +189,27 @@ func (e *execution) writeProduceProgress(ctx context.Context, t *Topic, phase pr
 // plannedOrigin returns the origin that this plan gives a topic.
 func (p *Plan) plannedOrigin(t *Topic) origin {
 	return origin{Point: p.Generation, Topic: fingerprint(t.id), timeCut: p.cuts[t.id]}
+}
+
+// findHeld counts the held topics of the rules as those of an earlier run from the requested point.
+func (p *Plan) findHeld(ctx context.Context) error {
+	if len(p.options.Rules.held) == 0 {
+		return nil
+	}
+	names := slices.DeleteFunc(slices.Collect(maps.Keys(p.options.Rules.held)), func(name string) bool {
+		_, exists := p.existing[name]
+		return !exists
+	})
+	configs, err := p.options.Cluster.Configs(ctx, client.TopicConfigs, names)
+	if err != nil {
+		return fmt.Errorf("read the configurations of the standby's topics: %w", err)
+	}
+	for _, name := range names {
+		p.earlier[name] = earlierRun{
+			Point: p.options.Generation, Topic: fingerprint(p.options.Rules.held[name]),
+			method:   byImport,
+			finished: !inspect.IsTrue(configs[name].Own[importer.TopicKey]),
+		}
+	}
+	return nil
 }

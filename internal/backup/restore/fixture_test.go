@@ -231,3 +231,11 @@ func restoredID(t *testing.T, number int64, source state.ID) state.ID {
 	check(t, err)
 	return state.ID(id)
 }
+
+// rulesOf returns the rules of a promotion, or for nil those of another restore.
+func rulesOf(p *Promotion) Rules {
+	if p == nil {
+		return Rules{}
+	}
+	return p.Rules()
+}

@@ -135,8 +135,5 @@ func (e *execution) restoreLogStarts(ctx context.Context, topics []*Topic) error
 // release opens a topic to its clients.
 func (e *execution) release(ctx context.Context, t *Topic) error {
 	e.options.Progress("opening %s", t.Name)
-	if e.options.Promotion != nil {
-		return e.resetKeys(ctx, t, importer.TopicKey, kafka.RestoreFollowsKey)
-	}
-	return e.resetKeys(ctx, t, importer.TopicKey)
+	return e.resetKeys(ctx, t, append([]string{importer.TopicKey}, e.options.Rules.holdKeys...)...)
 }

@@ -101,10 +101,7 @@ func (p *Plan) endsOfEarlierRun(ctx context.Context, topics []*Topic) (map[kafka
 	begun := slices.DeleteFunc(slices.Clone(topics), func(t *Topic) bool {
 		return p.earlier[t.Name] != earlierRun{origin: p.plannedOrigin(t), method: byImport}
 	})
-	// Before a promotion has begun there is no margin to keep, because a standby's follower adds none. The standby
-	// may also still have an older topic under the name, whose log ends mean nothing here.
-	isNewPromotion := p.options.Promotion != nil && !p.options.Promotion.Continues
-	if len(begun) == 0 || isNewPromotion {
+	if len(begun) == 0 || p.options.Rules.ignoresLogEnds {
 		return nil, nil
 	}
 	target, err := importer.Open(ctx, p.options.Cluster, targetPartitions(begun))

@@ -69,7 +69,7 @@ func (p *Plan) planOffsets(t *Topic) {
 			if t.Kind != state.Unprotected && position.Offset > extent.RecordsEnd {
 				ahead = append(ahead, r.group)
 			}
-			if p.options.hasDrained(state.PositionKey{Group: r.group, Topic: t.id, Partition: int32(number), Share: r.share}) {
+			if p.options.Rules.drainedShares[state.PositionKey{Group: r.group, Topic: t.id, Partition: int32(number), Share: r.share}] {
 				position.Offset = extent.RecordsEnd
 			}
 			position.Offset = translate(extent, position.Offset)
@@ -266,4 +266,9 @@ func (e *execution) commitOffsets(ctx context.Context, topics []*Topic) (warning
 		}
 	}
 	return warnings, errors.Join(append(failures, listErr)...)
+}
+
+// replacesOffsets reports whether the planned positions in a topic replace those that the target has.
+func (p *Plan) replacesOffsets(t *Topic) bool {
+	return p.options.Rules.replacesPositions && t.pending()
 }

@@ -44,9 +44,9 @@ func TestARestoredGroupSkipsNoRestoredRecord(t *testing.T) {
 		"none in an empty partition": {key: elsewhere, saved: 50, change: empty, want: -1},
 		"with --skip-offsets":        {key: key, saved: 50, change: func(p *Plan, _ *Topic) { p.options.SkipOffsets = true }, want: -1},
 		"past an unprotected topic":  {key: key, saved: 101, change: func(_ *Plan, orders *Topic) { orders.Kind = state.Unprotected }, want: 120},
-		"promoted with records left": {key: shareKey, saved: 50, change: func(p *Plan, _ *Topic) { p.options.Promotion = &Promotion{} }, want: 50},
+		"promoted with records left": {key: shareKey, saved: 50, change: func(p *Plan, _ *Topic) { p.options.Rules = rulesOf(&Promotion{}) }, want: 50},
 		"promoted after all was done": {key: shareKey, saved: 50, want: 120, change: func(p *Plan, _ *Topic) {
-			p.options.Promotion = &Promotion{DrainedShares: map[state.PositionKey]bool{shareKey: true}}
+			p.options.Rules = rulesOf(&Promotion{DrainedShares: map[state.PositionKey]bool{shareKey: true}})
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -105,7 +105,7 @@ func TestWhichOffsetsOfTheTargetAreReplaced(t *testing.T) {
 		"in a promoted topic":          {committed: 50, method: byImport, promotion: &Promotion{}, phase: progress.Done},
 	} {
 		p, orders := newOrdersPlan()
-		p.options.Promotion = c.promotion
+		p.options.Rules = rulesOf(c.promotion)
 		orders.method = c.method
 		orders.Phase = c.phase
 		if got := orders.isPastHeldEnd(0, c.committed) || p.replacesOffsets(orders); got != c.want {

@@ -51,8 +51,8 @@ type Options struct {
 	// Replicas, unless zero, and Configs replace those of the backup for each topic.
 	Replicas int
 	Configs  map[string]string
-	// Promotion is set if the restore promotes topics of a standby. Generation must be set too.
-	Promotion *Promotion
+	// Rules are zero unless the restore takes over held topics.
+	Rules Rules
 	// Parallelism limits the requests about segments and groups that run at a time.
 	Parallelism int
 	// Progress may be called from any goroutine.
@@ -150,7 +150,7 @@ func NewPlan(ctx context.Context, o Options) (*Plan, error) {
 	p := &Plan{options: o, Topics: []*Topic{}, Users: []string{}, Notes: []string{},
 		Problems: []string{}, Warnings: []string{}, Losses: []string{}}
 	o.Progress("checking the cluster and the stores")
-	steps := []func(context.Context) error{p.checkTarget, p.findEarlierRuns, p.findFollowed, p.choosePoint, p.selectTopics, p.findIssued,
+	steps := []func(context.Context) error{p.checkTarget, p.findEarlierRuns, p.findHeld, p.choosePoint, p.selectTopics, p.findIssued,
 		p.planMargins, p.planTopics, p.reviewFinished,
 		p.describePoint, p.describeUndecided, p.describeUnseenTime, p.planGroups, p.planAccess}
 	for _, step := range steps {
@@ -158,7 +158,7 @@ func NewPlan(ctx context.Context, o Options) (*Plan, error) {
 			return nil, err
 		}
 	}
-	if o.sourceHasStopped() {
+	if o.Rules.sourceHasStopped {
 		return p, nil
 	}
 	p.describeGaps()

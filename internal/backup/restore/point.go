@@ -156,7 +156,7 @@ func issuedBy(p state.Partition) kafka.Offset { return max(p.Issued, p.Wanted, p
 
 // findIssued finds the highest ends that the topics' names have had, from the point on (invariant 10).
 func (p *Plan) findIssued(ctx context.Context) error {
-	if p.options.sourceHasStopped() {
+	if p.options.Rules.sourceHasStopped {
 		p.keepSourceEnds()
 		return nil
 	}
@@ -213,5 +213,16 @@ func (p *Plan) readLaterPoints(ctx context.Context) error {
 func (t *Topic) raiseIssued(p point, id state.ID) {
 	for number := range p.Topics[id].Partitions {
 		t.issued[number] = max(t.issued[number], issuedBy(p.Partitions[state.PartitionID{Topic: id, Partition: number}]))
+	}
+}
+
+// keepSourceEnds ends each partition where the source's log ends. The source's readers have already seen
+// any truncation, so the higher ends that it once had do not count.
+func (p *Plan) keepSourceEnds() {
+	for _, t := range p.Topics {
+		for number := range int32(t.Partitions) {
+			saved := p.point.Partitions[t.partitionID(number)]
+			t.issued[number] = max(saved.Start, saved.End, saved.Wanted)
+		}
 	}
 }

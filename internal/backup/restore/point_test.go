@@ -189,8 +189,8 @@ func TestNoOffsetThatALaterPointKnowsIsIssuedAgain(t *testing.T) {
 		"in another cluster":                 {options: Options{Generation: 1}, want: 5},
 		"the successor is an earlier run's":  {options: Options{Generation: 1}, present: successor, want: 3},
 		"the original is in the target":      {options: Options{Generation: 1}, present: orders, want: 5},
-		"a promotion after a planned switch": {options: Options{Generation: 1, Promotion: &Promotion{SourceHasStopped: true}}, want: 1},
-		"a promotion after a loss":           {options: Options{Generation: 1, Promotion: &Promotion{}}, want: 5},
+		"a promotion after a planned switch": {options: Options{Generation: 1, Rules: rulesOf(&Promotion{SourceHasStopped: true})}, want: 1},
+		"a promotion after a loss":           {options: Options{Generation: 1, Rules: rulesOf(&Promotion{})}, want: 5},
 	} {
 		p := b.newPlan(c.options)
 		p.existing["orders"] = inspect.Topic{ID: kafka.UUID(c.present)}

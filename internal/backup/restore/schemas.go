@@ -59,7 +59,7 @@ func (ids schemaIDs) raise(name string, id int32) {
 
 // planSchemaIDs adds the ids of the newest point to those of a registry's topic (invariant 10).
 func (p *Plan) planSchemaIDs(ctx context.Context, t *Topic) error {
-	if len(t.schemaIDs) == 0 || t.Partitions != 1 || p.options.sourceHasStopped() {
+	if len(t.schemaIDs) == 0 || t.Partitions != 1 || p.options.Rules.sourceHasStopped {
 		t.schemaIDs = nil
 		return nil
 	}

@@ -40,7 +40,7 @@ func TestNoSchemaIDThatTheBackupKnowsIsIssuedAgain(t *testing.T) {
 		"an older point":            {options: Options{Generation: 1}, want: []string{"note: continues with id 1021"}},
 		"a lost record":             {lostPack: 2, want: []string{"note: continues with id 1012"}},
 		"a later record is lost":    {options: Options{Generation: 1}, lostPack: 2, want: []string{"note: continues with id 1012"}},
-		"a switch without any loss": {options: Options{Generation: 2, Promotion: &Promotion{SourceHasStopped: true}}},
+		"a switch without any loss": {options: Options{Generation: 2, Rules: rulesOf(&Promotion{SourceHasStopped: true})}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newBackup(t)

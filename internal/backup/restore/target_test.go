@@ -321,7 +321,7 @@ func TestAPromotionReplacesThePositionsOfAnInterruptedOne(t *testing.T) {
 	c.interrupt(Options{})
 	c.commit("billing", client.At(1))
 	check(t, groupadmin.AlterShareOffsets(t.Context(), c.Conn, "workers", startOffsets{ordersInTarget: 1}))
-	c.restore(Options{Promotion: &Promotion{Topics: map[string]state.ID{"orders": c.orders}}})
+	c.restore(Options{Rules: rulesOf(&Promotion{Topics: map[string]state.ID{"orders": c.orders}})})
 	c.wantOffsets(map[string]int64{"billing": 2})
 	if got, err := groupadmin.DescribeShareOffsets(t.Context(), c.Conn, "workers"); err != nil || len(got) != 1 || got[0].StartOffset != 2 {
 		t.Errorf("the share group has %+v: %v", got, err)

@@ -184,8 +184,8 @@ func (p *Plan) acceptEarlierRun(ctx context.Context, t *Topic, existing inspect.
 const diagnosticTimeout = 5 * time.Second
 
 func (p *Plan) refuseName(ctx context.Context, t *Topic, existing inspect.Topic) {
-	if p.options.Promotion != nil {
-		t.problem("The standby has a topic %s of its own, which a client may have created. Stop its clients and delete it, so that the promotion loads the source's. Or leave it out with --exclude.", t.Name)
+	if format := p.options.Rules.nameTaken; format != "" {
+		t.problem(format, t.Name)
 		return
 	}
 	if state.ID(existing.ID) == t.id {

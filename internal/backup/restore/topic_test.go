@@ -30,7 +30,7 @@ func TestOnlyATopicOfTheSameRestoreIsContinued(t *testing.T) {
 		"interrupted":                    {run: begunFrom(5, ordersID), want: progress.Creating},
 		"finished":                       {run: finishedFrom(5, ordersID), want: progress.Done},
 		"not from a restore":             {problem: foreign},
-		"a standby's own":                {options: Options{Promotion: &Promotion{}}, problem: "problem: of its own"},
+		"a standby's own":                {options: Options{Rules: rulesOf(&Promotion{})}, problem: "problem: of its own"},
 		"from another topic":             {run: begunFrom(5, state.ID{2}), problem: foreign},
 		"begun with new offsets":         {run: with(begunFrom(5, ordersID), newOffsets), problem: "problem: with other options"},
 		"finished with new offsets":      {run: with(finishedFrom(5, ordersID), newOffsets), want: progress.Done},

@@ -83,8 +83,8 @@ func undecidedOf(p point) (undecided state.Undecided) {
 
 // suggestExactPoint returns a sentence that names the newest earlier point that is exact for the plan's topics, or none.
 func (p *Plan) suggestExactPoint(ctx context.Context) (string, error) {
-	if p.options.Promotion != nil {
-		return "", nil // A standby cannot go back.
+	if p.options.Rules.cannotGoBack {
+		return "", nil
 	}
 	earlier := p.point
 	for range exactSearch {

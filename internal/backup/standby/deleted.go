@@ -40,9 +40,9 @@ func (r *round) removeDeletedTopics(ctx context.Context) error {
 		_, _, nameInUse := r.point.TopicNamed(t.Name)
 		kept := DeletedTopic{Name: t.Name, Noticed: deletion.Noticed, Until: deletion.Noticed.Add(r.deletedRetention), NameInUse: nameInUse}
 		// The point's time counts, and not the clock: nothing expires while the backup is down.
-		hasExpired := !r.isPromotion && (!inBackup || r.point.Began.After(kept.Until))
+		hasExpired := !r.keepsExpired && (!inBackup || r.point.Began.After(kept.Until))
 		neverHadRecords := len(r.savedTopicOf(t).Extents) == 0
-		mustFreeName := nameInUse && (r.isPromotion || neverHadRecords)
+		mustFreeName := nameInUse && (r.freesNames || neverHadRecords)
 		if !hasExpired && !mustFreeName {
 			r.deleted = append(r.deleted, kept)
 			continue

@@ -59,7 +59,10 @@ func TestATopicIsRemovedOnlyWhenItsTimeOrItsNameRequiresIt(t *testing.T) {
 		if c.neverHadRecords {
 			clear(s.saved.topics[c.name].Extents)
 		}
-		within := scope{selects: func(name string) bool { return name == c.name && !c.outOfScope }, deletedRetention: time.Hour, isPromotion: c.isPromotion}
+		within := scope{selects: func(name string) bool { return name == c.name && !c.outOfScope }, deletedRetention: time.Hour}
+		if c.isPromotion {
+			within.rules = promotionRules()
+		}
 		r := &round{session: s, scope: within, point: point}
 		check(t, r.removeDeletedTopics(ctx))
 		p.awaitBroker()

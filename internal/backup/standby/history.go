@@ -106,7 +106,7 @@ func (r *round) checkHistories(ctx context.Context) error {
 		case !p.hasRecordsOf(saved):
 			p.extents = saved.Extents
 		case p.continuesIn(saved):
-		case saved.Missing() > 0 && !r.isPromotion:
+		case saved.Missing() > 0 && !r.reloadsAtOnce:
 			p.awaitsReload = true
 			r.fail("Partition %s waits to be loaded again, until the backup has copied its changed log to the end.", p.name)
 		default:

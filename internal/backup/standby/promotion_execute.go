@@ -193,7 +193,7 @@ func (e *execution) applyPartsOnce(ctx context.Context) error {
 			return err
 		}
 		e.Progress("bringing the standby to restore point %d", point.Number)
-		within := scope{selects: part.selects, followsAccess: e.followsAccess(), skipACLs: e.skipsACLs(), replicas: e.replicas(), isPromotion: true}
+		within := scope{selects: part.selects, followsAccess: e.followsAccess(), skipACLs: e.skipsACLs(), replicas: e.replicas(), rules: promotionRules()}
 		loaded := 0
 		e.session.imported = func(bytes int) {
 			loaded += bytes

@@ -168,6 +168,16 @@ func (p *promotion) skipsACLs() bool { return p.SkipACLs || p.saved.standby.Skip
 func (p *promotion) replicas() int { return cmp.Or(p.Replicas, p.saved.standby.Replicas) }
 
 func (p *promotion) restoreOptions(of part, point state.Point) restore.Options {
+	return restore.Options{
+		Cluster: p.Cluster, Source: p.Backup, Generation: of.Point, Topics: of.Topics, Exclude: of.Exclude,
+		AllowGaps: p.AllowGaps, SkipACLs: p.skipsACLs(), SkipOffsets: p.SkipOffsets, OffsetMargin: p.record.OffsetMargin, Replicas: p.replicas(),
+		Rules:       p.describeStandby(of, point).Rules(),
+		Parallelism: groupsAtATime, Progress: p.Progress,
+	}
+}
+
+// describeStandby returns what the restore of a part must know about the standby.
+func (p *promotion) describeStandby(of part, point state.Point) restore.Promotion {
 	// A followed topic that is an earlier one with the name is replaced before the restore runs.
 	topics := map[string]state.ID{}
 	for id, saved := range point.Topics {
@@ -186,12 +196,7 @@ func (p *promotion) restoreOptions(of part, point state.Point) restore.Options {
 		isRevoked := p.Deleted && !slices.Contains(p.newest.Access.ACLs, state.ACL(acl))
 		return (p.saved.omitsACL(acl) || isRevoked) && !isOfThisPromotion
 	}
-	return restore.Options{
-		Cluster: p.Cluster, Source: p.Backup, Generation: of.Point, Topics: of.Topics, Exclude: of.Exclude,
-		AllowGaps: p.AllowGaps, SkipACLs: p.skipsACLs(), SkipOffsets: p.SkipOffsets, OffsetMargin: p.record.OffsetMargin, Replicas: p.replicas(),
-		Promotion:   &restore.Promotion{Topics: topics, Deleted: p.keptDeleted, Omits: omits, DrainedShares: p.drainedShares, Continues: p.continues, SourceHasStopped: p.record.Planned},
-		Parallelism: groupsAtATime, Progress: p.Progress,
-	}
+	return restore.Promotion{Topics: topics, Deleted: p.keptDeleted, Omits: omits, DrainedShares: p.drainedShares, Continues: p.continues, SourceHasStopped: p.record.Planned}
 }
 
 // describeWindow states the window of loss after a disaster.

@@ -283,7 +283,7 @@ func TestWhichACLsThePromotionsRestoreOmits(t *testing.T) {
 		if c.inNewestPoint {
 			p.newest.Access.ACLs = []state.ACL{state.ACL(c.acl)}
 		}
-		if got := p.restoreOptions(of, p.newest).Promotion.Omits(c.acl); got != c.want {
+		if got := p.describeStandby(of, p.newest).Omits(c.acl); got != c.want {
 			t.Errorf("%s: it is omitted: %t", name, got)
 		}
 	}
@@ -298,7 +298,7 @@ func TestAPromotionsRestoreTakesOverOnlyFollowedTopics(t *testing.T) {
 	}
 	for continues, want := range map[bool]string{false: "[held]", true: "[held released]"} {
 		p.continues = continues
-		topics := p.restoreOptions(part{Exclude: []string{"excluded"}}, point).Promotion.Topics
+		topics := p.describeStandby(part{Exclude: []string{"excluded"}}, point).Topics
 		if fmt.Sprint(slices.Sorted(maps.Keys(topics))) != want {
 			t.Errorf("continues is %t, and it takes over %v", continues, topics)
 		}

@@ -51,8 +51,7 @@ func (r *round) importRecords(ctx context.Context) error {
 		}
 		damage, err = r.importFromSavedCopies(ctx)
 	}
-	// In a promotion, the restore meets the damage too, and can accept it.
-	if !r.isPromotion {
+	if !r.toleratesDamage {
 		for _, id := range slices.SortedFunc(maps.Keys(damage), state.PartitionID.Compare) {
 			r.fail("The %s cannot be read, so that partition stops there: %v", r.point.Describe(damage[id].Piece), damage[id].Cause)
 		}

@@ -105,10 +105,26 @@ type scope struct {
 	followsAccess bool
 	skipACLs      bool
 	replicas      int
-	// deletedRetention is that of Options. A promotion does not use it.
+	// deletedRetention is that of Options.
 	deletedRetention time.Duration
-	// isPromotion is set if the topics must equal the point afterwards, so that nothing can be put off.
-	isPromotion bool
+	rules
+}
+
+// rules say what is wanted where a round has a choice. The zero value is that of a follower, which can put things off.
+type rules struct {
+	// keepsExpired keeps a deleted topic beyond its retention.
+	keepsExpired bool
+	// freesNames removes a deleted topic whose name the point uses again, even if it has records.
+	freesNames bool
+	// reloadsAtOnce loads a changed log again although the backup has not copied it to its end.
+	reloadsAtOnce bool
+	// toleratesDamage does not count it as a failure that a partition stops at a damaged object.
+	toleratesDamage bool
+}
+
+// promotionRules make the topics equal the point. The restore that follows meets any damage too, and can accept it.
+func promotionRules() rules {
+	return rules{keepsExpired: true, freesNames: true, reloadsAtOnce: true, toleratesDamage: true}
 }
 
 // round applies one point.

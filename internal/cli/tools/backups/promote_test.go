@@ -461,7 +461,7 @@ func TestADrainedShareGroupStartsAtTheLogEnd(t *testing.T) {
 	point := source.copyAll()
 	id, _, _ := point.TopicNamed("jobs")
 	promotion := &restore.Promotion{DrainedShares: map[state.PositionKey]bool{{Group: "drained", Topic: id, Share: true}: true}, SourceHasStopped: true}
-	plan := must(restore.NewPlan(t.Context(), restore.Options{Cluster: target.Cluster, Source: source.bucket(), Generation: point.Number, Promotion: promotion, Parallelism: 1, Progress: func(string, ...any) {}}))
+	plan := must(restore.NewPlan(t.Context(), restore.Options{Cluster: target.Cluster, Source: source.bucket(), Generation: point.Number, Rules: promotion.Rules(), Parallelism: 1, Progress: func(string, ...any) {}}))
 	must(plan.Execute(t.Context()))
 	target.wantStarts("drained", "jobs-0:3")
 }
