@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
+	"barnabas/internal/backup/apply"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/sorting"
 )
@@ -17,7 +18,7 @@ import (
 // access is the settings of the backup that the target lacks.
 type access struct {
 	acls   []client.ACL
-	quotas []client.QuotaChange
+	quotas apply.QuotaChanges
 	groups client.ConfigChanges
 	// defaults are the dynamic defaults of all brokers.
 	defaults []client.ConfigChange
@@ -33,17 +34,6 @@ func (p *Plan) planAccess(ctx context.Context) error {
 		return errors.Join(p.planDefaults(ctx), p.planGroupConfigs(ctx, p.groupsOfTopics()), p.planUsers(ctx))
 	}
 	return nil
-}
-
-// applies reports whether an ACL is about a topic, by its name, a prefix or the wildcard.
-func applies(acl client.ACL, topic string) bool {
-	if acl.ResourceType != "TOPIC" {
-		return false
-	}
-	if acl.PatternType == "PREFIXED" {
-		return strings.HasPrefix(topic, acl.ResourceName)
-	}
-	return acl.ResourceName == topic || acl.ResourceName == "*"
 }
 
 // wantedACLs returns the ACLs that the target should get. For the whole cluster, those are all ACLs of the point.
@@ -62,10 +52,10 @@ func (p *Plan) wantedACLs() []client.ACL {
 			continue
 		}
 		for _, t := range p.Topics {
-			if applies(acl, t.Source) && p.options.Rules.keepsACLPatterns {
+			if apply.Covers(acl, t.Source) && p.options.Rules.keepsACLPatterns {
 				wanted = append(wanted, acl)
-			} else if applies(acl, t.Source) {
-				wanted = append(wanted, literal(acl, t.Name))
+			} else if apply.Covers(acl, t.Source) {
+				wanted = append(wanted, apply.Literal(acl, t.Name))
 			}
 		}
 	}
@@ -79,29 +69,23 @@ func (p *Plan) wantedACLs() []client.ACL {
 func (p *Plan) planACLsInPlace(present []client.ACL) {
 	for _, t := range p.Topics {
 		for _, acl := range present {
-			copied := literal(acl, t.Name)
-			coversOnlyOldName := applies(acl, t.Source) && !applies(acl, t.Name)
+			copied := apply.Literal(acl, t.Name)
+			coversOnlyOldName := apply.Covers(acl, t.Source) && !apply.Covers(acl, t.Name)
 			if coversOnlyOldName && !slices.Contains(present, copied) && !slices.Contains(p.access.acls, copied) {
 				p.access.acls = append(p.access.acls, copied)
 			}
-			coversOnlyNewName := applies(acl, t.Name) && !applies(acl, t.Source)
-			if coversOnlyNewName && !slices.Contains(present, literal(acl, t.Source)) && !t.createdEarlier {
+			coversOnlyNewName := apply.Covers(acl, t.Name) && !apply.Covers(acl, t.Source)
+			if coversOnlyNewName && !slices.Contains(present, apply.Literal(acl, t.Source)) && !t.createdEarlier {
 				p.warn("An ACL that does not apply to topic %s applies to %s: %s", t.Source, t.Name, acl)
 			}
 		}
 		for _, saved := range p.point.Access.ACLs {
-			if acl := client.ACL(saved); applies(acl, t.Source) && !slices.Contains(present, acl) {
+			if acl := client.ACL(saved); apply.Covers(acl, t.Source) && !slices.Contains(present, acl) {
 				p.warn("An ACL of topic %s has been deleted since the restore point, and is not restored: %s", t.Source, acl)
 			}
 		}
 	}
 	p.ACLs = len(p.access.acls)
-}
-
-func literal(acl client.ACL, topic string) client.ACL {
-	acl.PatternType = "LITERAL"
-	acl.ResourceName = topic
-	return acl
 }
 
 func (p *Plan) planACLs(ctx context.Context) error {
@@ -155,7 +139,7 @@ func (p *Plan) warnOfDefaultAccess(acls []client.ACL) {
 	}
 	var open []string
 	for _, t := range p.Topics {
-		if !slices.ContainsFunc(acls, func(acl client.ACL) bool { return applies(acl, t.Name) }) {
+		if !slices.ContainsFunc(acls, func(acl client.ACL) bool { return apply.Covers(acl, t.Name) }) {
 			open = append(open, t.Name)
 		}
 	}
@@ -186,7 +170,7 @@ func (p *Plan) warnOfWiderAccess(acl client.ACL, wanted map[client.ACL]bool) {
 	if acl.Permission != "ALLOW" || wanted[acl] {
 		return
 	}
-	if i := slices.IndexFunc(p.Topics, func(t *Topic) bool { return applies(acl, t.Name) && !wanted[literal(acl, t.Name)] }); i >= 0 {
+	if i := slices.IndexFunc(p.Topics, func(t *Topic) bool { return apply.Covers(acl, t.Name) && !wanted[apply.Literal(acl, t.Name)] }); i >= 0 {
 		p.warn("An ACL of the target that the backup does not have applies to topic %s: %s", p.Topics[i].Name, acl)
 	}
 }
@@ -199,23 +183,9 @@ func (p *Plan) planQuotas(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("read the target's quotas: %w", err)
 	}
-	present := map[string]map[string]float64{}
-	for _, q := range described {
-		present[q.Entity.String()] = q.Values
-	}
-	for _, q := range p.point.Access.Quotas {
-		change := client.QuotaChange{Entity: q.Entity}
-		for key, value := range q.Values {
-			if _, set := present[change.Entity.String()][key]; !set {
-				change.Ops = append(change.Ops, client.QuotaOp{Key: key, Value: &value})
-			}
-		}
-		if len(change.Ops) > 0 {
-			p.access.quotas = append(p.access.quotas, change)
-			p.Quotas += len(change.Ops)
-		}
-	}
-	return nil
+	p.access.quotas, _, err = apply.PlanQuotas(described, p.point.Access.Quotas, nil)
+	p.Quotas = len(p.access.quotas)
+	return err
 }
 
 func (p *Plan) planGroupConfigs(ctx context.Context, groups map[string]state.Group) error {
@@ -258,9 +228,6 @@ func (p *Plan) planUsers(ctx context.Context) error {
 	return nil
 }
 
-// changesPerRequest is below the controller's limit of records for one request.
-const changesPerRequest = 1000
-
 func (e *execution) applyAccess(ctx context.Context) error {
 	e.options.Progress("creating ACLs and quotas")
 	admin := e.options.Cluster.Admin
@@ -269,17 +236,11 @@ func (e *execution) applyAccess(ctx context.Context) error {
 			return fmt.Errorf("set the cluster's defaults: %w", err)
 		}
 	}
-	// An interruption must not leave an ALLOW without the DENY that limits it.
-	sorting.SortStableFunc(e.access.acls, func(a, b client.ACL) int { return strings.Compare(b.Permission, a.Permission) })
-	for acls := range slices.Chunk(e.access.acls, changesPerRequest) {
-		if err := admin.CreateACLs(ctx, acls...); err != nil {
-			return fmt.Errorf("create the ACLs: %w", err)
-		}
+	if err := apply.ACLs(ctx, admin, apply.ACLChanges{Missing: e.access.acls, Subject: "the ACLs"}); err != nil {
+		return err
 	}
-	for quotas := range slices.Chunk(e.access.quotas, changesPerRequest) {
-		if err := admin.AlterClientQuotas(ctx, quotas...); err != nil {
-			return fmt.Errorf("set the quotas: %w", err)
-		}
+	if err := apply.Quotas(ctx, admin, e.access.quotas); err != nil {
+		return fmt.Errorf("set the quotas: %w", err)
 	}
 	if len(e.access.groups) == 0 {
 		return nil

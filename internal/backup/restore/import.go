@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"barnabas/client"
+	"barnabas/internal/backup/apply"
 	"barnabas/internal/backup/importer"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/protocol/kafka"
@@ -123,10 +124,7 @@ func (e *execution) restoreLogStarts(ctx context.Context, topics []*Topic) error
 			}
 		}
 	}
-	if len(starts) == 0 {
-		return nil
-	}
-	if _, err := e.options.Cluster.Admin.DeleteRecords(ctx, starts); err != nil {
+	if err := apply.LogStarts(ctx, e.options.Cluster.Admin, starts); err != nil {
 		return fmt.Errorf("set the log starts: %w", err)
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"barnabas/client"
+	"barnabas/internal/backup/apply"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/sorting"
 )
@@ -144,8 +145,8 @@ func (p *Plan) addCreatedTopic(extended point, t *outageTopic) {
 	access := &extended.Access
 	access.ACLsUnknown = access.ACLsUnknown || t.source.Access.ACLsUnknown
 	for _, acl := range t.source.Access.ACLs {
-		if applies(client.ACL(acl), t.later.Name) && !slices.Contains(access.ACLs, acl) {
-			access.ACLs = append(slices.Clip(access.ACLs), state.ACL(literal(client.ACL(acl), t.later.Name)))
+		if apply.Covers(client.ACL(acl), t.later.Name) && !slices.Contains(access.ACLs, acl) {
+			access.ACLs = append(slices.Clip(access.ACLs), state.ACL(apply.Literal(client.ACL(acl), t.later.Name)))
 		}
 	}
 }

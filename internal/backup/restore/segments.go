@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"barnabas/client"
+	"barnabas/internal/backup/apply"
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/progress"
 	"barnabas/internal/backup/state"
@@ -311,8 +312,5 @@ func (e *execution) checkExtents(ctx context.Context, t *Topic) error {
 			starts[p] = int64(extent.LogStart)
 		}
 	}
-	if len(starts) > 0 {
-		_, err = e.options.Cluster.Admin.DeleteRecords(ctx, starts)
-	}
-	return err
+	return apply.LogStarts(ctx, e.options.Cluster.Admin, starts)
 }

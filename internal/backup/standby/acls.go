@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
+	"barnabas/internal/backup/apply"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/sorting"
 )
@@ -19,9 +20,6 @@ import (
 // ACLs and deletes ALLOW ACLs first, so that an interruption grants nothing. After the first promotion of any topic
 // the standby has clients of its own, so its ACLs and quotas then change only in further promotions, whose plans
 // list the removals.
-
-// changesPerRequest is below the controller's limit of records for one request.
-const changesPerRequest = 1000
 
 // followAccess applies ACLs and quotas if the point has changed them. A refusal does not stop the round,
 // because held topics serve no client.
@@ -91,22 +89,15 @@ func (r *round) followACLs(ctx context.Context) error {
 		return fmt.Errorf("list its ACLs: %w", err)
 	}
 	missing, revoked := r.saved.aclChanges(r.point.Access, present)
-	// An interruption must not allow what neither the old nor the new ACLs do.
-	err = r.createACLs(ctx, withPermission(missing, "DENY"))
-	if err == nil {
-		err = r.deleteACLs(ctx, withPermission(revoked, "ALLOW"))
-	}
-	if err == nil {
-		err = r.createACLs(ctx, withPermission(missing, "ALLOW"))
-	}
-	if err == nil {
-		err = r.deleteACLs(ctx, withPermission(revoked, "DENY"))
-	}
-	return err
-}
-
-func withPermission(acls []client.ACL, permission string) []client.ACL {
-	return slices.DeleteFunc(slices.Clone(acls), func(acl client.ACL) bool { return acl.Permission != permission })
+	return apply.ACLs(ctx, r.cluster.Admin, apply.ACLChanges{
+		Missing: missing, Revoked: revoked, Subject: "ACLs",
+		BeforeCreate: func(ctx context.Context, acls []client.ACL) error {
+			return hideRefusal(r.save(ctx, aclRecords(kindACL, acls, true)...))
+		},
+		AfterDelete: func(ctx context.Context, acls []client.ACL) error {
+			return hideRefusal(r.save(ctx, aclRecords(kindACL, acls, nil)...))
+		},
+	})
 }
 
 // aclRecords returns the changes that save some ACLs under a kind, or forget them if the value is nil.
@@ -116,38 +107,6 @@ func aclRecords(kind string, acls []client.ACL, value any) []change {
 		changes[i] = change{kind: kind, subject: state.ACL(acl), value: value}
 	}
 	return changes
-}
-
-func (r *round) createACLs(ctx context.Context, all []client.ACL) error {
-	for acls := range slices.Chunk(all, changesPerRequest) {
-		if err := r.save(ctx, aclRecords(kindACL, acls, true)...); err != nil {
-			return hideRefusal(err)
-		}
-		if err := r.cluster.Admin.CreateACLs(ctx, acls...); err != nil {
-			return fmt.Errorf("create ACLs: %w", err)
-		}
-	}
-	return nil
-}
-
-func filtersOf(acls []client.ACL) []client.ACLFilter {
-	filters := make([]client.ACLFilter, len(acls))
-	for i, acl := range acls {
-		filters[i] = acl.Filter()
-	}
-	return filters
-}
-
-func (r *round) deleteACLs(ctx context.Context, all []client.ACL) error {
-	for acls := range slices.Chunk(all, changesPerRequest) {
-		if _, err := r.cluster.Admin.DeleteACLs(ctx, filtersOf(acls)...); err != nil {
-			return fmt.Errorf("delete ACLs: %w", err)
-		}
-		if err := r.save(ctx, aclRecords(kindACL, acls, nil)...); err != nil {
-			return hideRefusal(err)
-		}
-	}
-	return nil
 }
 
 // hideRefusal removes the Kafka error code from a refused write of the saved state. followAccess goes on after a

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"barnabas/client"
+	"barnabas/internal/backup/apply"
 	"barnabas/internal/backup/state"
 )
 
@@ -61,7 +62,7 @@ func (e *execution) denyWrites(ctx context.Context) error {
 	if err := e.session.save(ctx, aclRecords(kindDenial, e.denied, true)...); err != nil {
 		return err
 	}
-	for acls := range slices.Chunk(e.denied, changesPerRequest) {
+	for acls := range slices.Chunk(e.denied, apply.ChangesPerRequest) {
 		if err := e.Source.Admin.CreateACLs(ctx, acls...); err != nil {
 			return fmt.Errorf("deny writes at the source: %w", err)
 		}
@@ -94,8 +95,8 @@ func (e *execution) checkStillVisible(ctx context.Context) error {
 func (e *execution) allowWritesAgain(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), undoTimeout)
 	defer cancel()
-	for acls := range slices.Chunk(e.denied, changesPerRequest) {
-		if _, err := e.Source.Admin.DeleteACLs(ctx, filtersOf(acls)...); err != nil {
+	for acls := range slices.Chunk(e.denied, apply.ChangesPerRequest) {
+		if _, err := e.Source.Admin.DeleteACLs(ctx, apply.FiltersOf(acls)...); err != nil {
 			return fmt.Errorf("the source may still deny writes; %s removes such an ACL: %w", removalCommand(acls[0]), err)
 		}
 	}

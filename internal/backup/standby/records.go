@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"barnabas/client"
+	"barnabas/internal/backup/apply"
 	"barnabas/internal/backup/importer"
 	"barnabas/internal/backup/journal"
 	"barnabas/internal/backup/state"
@@ -217,7 +218,7 @@ func (r *round) raiseLogStarts(ctx context.Context) error {
 		return err
 	}
 	probe.Close()
-	if _, err := r.cluster.Admin.DeleteRecords(ctx, starts); err != nil {
+	if err := apply.LogStarts(ctx, r.cluster.Admin, starts); err != nil {
 		return fmt.Errorf("raise the log starts: %w", err)
 	}
 	for _, p := range raised {

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
+	"barnabas/internal/backup/apply"
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/clientkit/adminops"
@@ -69,7 +70,7 @@ type savedState struct {
 	topics  map[string]savedTopic
 	// acls and quotas are those that were created in the standby (invariant 3). denials were created in the source.
 	acls, denials map[state.ACL]bool
-	quotas        map[savedQuota]bool
+	quotas        map[apply.Quota]bool
 	// promotions are numbered from 0.
 	promotions map[int]savedPromotion
 }
@@ -96,12 +97,6 @@ type savedTopic struct {
 	Extents map[int32][]state.Extent `json:"extents,omitempty"`
 }
 
-// savedQuota names one quota. Entity is the JSON of a client.QuotaEntity.
-type savedQuota struct {
-	Entity string `json:"entity"`
-	Key    string `json:"key"`
-}
-
 // change is a record of the state. A nil value deletes it.
 type change struct {
 	kind           string
@@ -110,7 +105,7 @@ type change struct {
 
 func newSavedState() *savedState {
 	return &savedState{topics: map[string]savedTopic{}, acls: map[state.ACL]bool{}, denials: map[state.ACL]bool{},
-		quotas: map[savedQuota]bool{}, promotions: map[int]savedPromotion{}}
+		quotas: map[apply.Quota]bool{}, promotions: map[int]savedPromotion{}}
 }
 
 var errNoState = errors.New("the cluster is no standby, because it has no topic " + kafka.StandbyStateTopic)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/backup/apply"
 	"barnabas/internal/backup/state"
 )
 
@@ -22,13 +23,13 @@ func goldenState() (*savedState, []change) {
 	at := time.Date(2027, 1, 2, 3, 4, 5, 0, time.UTC)
 	acl := state.ACL{ResourceType: "TOPIC", ResourceName: "orders", PatternType: "LITERAL", Principal: "User:billing", Host: "*", Operation: "READ", Permission: "ALLOW"}
 	denial := state.ACL(denialOf("*"))
-	quota := savedQuota{Entity: `{"client-id":null,"user":"billing"}`, Key: "producer_byte_rate"}
+	quota := apply.Quota{Entity: `{"client-id":null,"user":"billing"}`, Key: "producer_byte_rate"}
 	s := &savedState{
 		standby: savedStandby{Version: 1, Backup: state.ID{1}, Cluster: "MkU3OEVBNTcwNTJENDM2Qg", Point: 42, CompleteUpTo: at, Replicas: 2, SkipACLs: true},
 		topics:  map[string]savedTopic{"orders": {ID: state.ID{2}, Source: state.ID{3}, Extents: map[int32][]state.Extent{0: {{Copy: 7}, {Copy: 1, From: 500}}}}},
 		acls:    map[state.ACL]bool{acl: true},
 		denials: map[state.ACL]bool{denial: true},
-		quotas:  map[savedQuota]bool{quota: true},
+		quotas:  map[apply.Quota]bool{quota: true},
 		promotions: map[int]savedPromotion{
 			0: {Selection: Selection{Topics: []string{"audit"}, Deleted: true}, Parts: []part{{Point: 17, Topics: []string{"audit"}}},
 				OffsetMargin: new(int64(1000)), Finished: at, Losses: []string{"A sentence."}},

@@ -70,8 +70,8 @@ var backupRequestFaults = []fault{
 	{
 		name:    "topic_of_the_outage_without_acls",
 		file:    restoreDir + "/outage_topics.go",
-		is:      "if applies(client.ACL(acl),",
-		becomes: "if !PLANTED && applies(client.ACL(acl),",
+		is:      "if apply.Covers(client.ACL(acl),",
+		becomes: "if !PLANTED && apply.Covers(client.ACL(acl),",
 		test:    "TestATopicOfAnOutageGetsItsSchemasAndACLs",
 		testDir: backupTools,
 	},

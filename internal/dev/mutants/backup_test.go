@@ -76,8 +76,8 @@ var backupFaults = []fault{
 	{
 		name:    "prefixed_acl_dropped",
 		file:    restoreDir + "/access.go",
-		is:      "if applies(acl, t.Source) {",
-		becomes: "if applies(acl, t.Source) && (!PLANTED || acl.PatternType == \"LITERAL\") {",
+		is:      "if apply.Covers(acl, t.Source) {",
+		becomes: "if apply.Covers(acl, t.Source) && (!PLANTED || acl.PatternType == \"LITERAL\") {",
 		test:    "TestARenamedTopicKeepsItsACLs",
 		testDir: backupTools,
 	},

@@ -188,9 +188,9 @@ var standbyFaults = []fault{
 	{
 		name:      "own_quota_replaced",
 		invariant: standbyDir + " 3",
-		file:      standbyDir + "/quotas.go",
-		is:        "case exists && !isSetByWriter:",
-		becomes:   "case exists && !isSetByWriter && !PLANTED:",
+		file:      backupDir + "/apply/quotas.go",
+		is:        "case exists && !owned[quota]:",
+		becomes:   "case exists && !owned[quota] && !PLANTED:",
 		test:      "TestTheFollowerChangesNothingThatItDidNotCreate",
 		testDir:   backupTools,
 	},
