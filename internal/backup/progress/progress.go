@@ -134,3 +134,16 @@ func Restoring(ctx context.Context, b *bucket.Bucket) (map[kafka.UUID]bool, erro
 	}
 	return ids, nil
 }
+
+// Translate returns the offset of the first restored record that a group has not read. A group that has read them
+// all gets the offset at which new records begin, above any margin.
+func (e Extent) Translate(committed kafka.Offset) kafka.Offset {
+	if e.Diverged >= 0 {
+		committed = min(committed, e.Diverged)
+	}
+	committed = max(committed, e.LogStart)
+	if committed >= e.RecordsEnd {
+		return e.End
+	}
+	return committed
+}

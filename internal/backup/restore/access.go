@@ -24,14 +24,24 @@ type access struct {
 	defaults []client.ConfigChange
 }
 
-func (p *Plan) planAccess(ctx context.Context) error {
-	switch err := p.planACLs(ctx); {
+// accessPlanner compares the settings of a resolved point with the target's, and adds what that lacks to access.
+type accessPlanner struct {
+	*resolution
+	access *access
+}
+
+func (p *Plan) accessPlanner() *accessPlanner {
+	return &accessPlanner{resolution: &p.resolution, access: &p.access}
+}
+
+func (r *accessPlanner) planAccess(ctx context.Context) error {
+	switch err := r.planACLs(ctx); {
 	case err != nil:
 		return err
-	case len(p.options.Topics) == 0:
-		return errors.Join(p.planDefaults(ctx), p.planQuotas(ctx), p.planGroupConfigs(ctx, p.point.Groups), p.planUsers(ctx))
-	case p.options.Rules.settingsWithTopics:
-		return errors.Join(p.planDefaults(ctx), p.planGroupConfigs(ctx, p.groupsOfTopics()), p.planUsers(ctx))
+	case len(r.options.Topics) == 0:
+		return errors.Join(r.planDefaults(ctx), r.planQuotas(ctx), r.planGroupConfigs(ctx, r.point.Groups), r.planUsers(ctx))
+	case r.options.Rules.settingsWithTopics:
+		return errors.Join(r.planDefaults(ctx), r.planGroupConfigs(ctx, r.groupsOfTopics()), r.planUsers(ctx))
 	}
 	return nil
 }
@@ -40,19 +50,19 @@ func (p *Plan) planAccess(ctx context.Context) error {
 // For selected topics, they are the ACLs that applied to those topics. A prefix or a wildcard could also open
 // other topics of the target, so each becomes a literal ACL of the topic's name in the target, unless the
 // rules keep the patterns.
-func (p *Plan) wantedACLs() []client.ACL {
+func (r *accessPlanner) wantedACLs() []client.ACL {
 	var wanted []client.ACL
-	for _, saved := range p.point.Access.ACLs {
+	for _, saved := range r.point.Access.ACLs {
 		acl := client.ACL(saved)
-		if p.options.Rules.omits(acl) {
+		if r.options.Rules.omits(acl) {
 			continue
 		}
-		if len(p.options.Topics) == 0 {
+		if len(r.options.Topics) == 0 {
 			wanted = append(wanted, acl)
 			continue
 		}
-		for _, t := range p.Topics {
-			if apply.Covers(acl, t.Source) && p.options.Rules.keepsACLPatterns {
+		for _, t := range r.Topics {
+			if apply.Covers(acl, t.Source) && r.options.Rules.keepsACLPatterns {
 				wanted = append(wanted, acl)
 			} else if apply.Covers(acl, t.Source) {
 				wanted = append(wanted, apply.Literal(acl, t.Name))
@@ -66,44 +76,44 @@ func (p *Plan) wantedACLs() []client.ACL {
 // delete its ACLs, so the cluster still has the current ones, whereas those of the backup could grant what has
 // been revoked since. No ACL of the backup is therefore restored. A topic that gets a new name gets literal copies
 // of the current ACLs of its old name.
-func (p *Plan) planACLsInPlace(present []client.ACL) {
-	for _, t := range p.Topics {
+func (r *accessPlanner) planACLsInPlace(present []client.ACL) {
+	for _, t := range r.Topics {
 		for _, acl := range present {
 			copied := apply.Literal(acl, t.Name)
 			coversOnlyOldName := apply.Covers(acl, t.Source) && !apply.Covers(acl, t.Name)
-			if coversOnlyOldName && !slices.Contains(present, copied) && !slices.Contains(p.access.acls, copied) {
-				p.access.acls = append(p.access.acls, copied)
+			if coversOnlyOldName && !slices.Contains(present, copied) && !slices.Contains(r.access.acls, copied) {
+				r.access.acls = append(r.access.acls, copied)
 			}
 			coversOnlyNewName := apply.Covers(acl, t.Name) && !apply.Covers(acl, t.Source)
 			if coversOnlyNewName && !slices.Contains(present, apply.Literal(acl, t.Source)) && !t.createdEarlier {
-				p.warn("An ACL that does not apply to topic %s applies to %s: %s", t.Source, t.Name, acl)
+				r.Warn("An ACL that does not apply to topic %s applies to %s: %s", t.Source, t.Name, acl)
 			}
 		}
-		for _, saved := range p.point.Access.ACLs {
+		for _, saved := range r.point.Access.ACLs {
 			if acl := client.ACL(saved); apply.Covers(acl, t.Source) && !slices.Contains(present, acl) {
-				p.warn("An ACL of topic %s has been deleted since the restore point, and is not restored: %s", t.Source, acl)
+				r.Warn("An ACL of topic %s has been deleted since the restore point, and is not restored: %s", t.Source, acl)
 			}
 		}
 	}
-	p.ACLs = len(p.access.acls)
+	r.ACLs = len(r.access.acls)
 }
 
-func (p *Plan) planACLs(ctx context.Context) error {
-	if p.options.SkipACLs {
-		p.warn("No ACL is restored. The target's own ACLs decide who may read the topics.")
+func (r *accessPlanner) planACLs(ctx context.Context) error {
+	if r.options.SkipACLs {
+		r.Warn("No ACL is restored. The target's own ACLs decide who may read the topics.")
 		return nil
 	}
-	inPlace := p.inPlace && len(p.options.Topics) > 0
-	if p.point.Access.ACLsUnknown && !inPlace {
-		p.problem("Restore point %d has no ACLs, because the backup could not read them. Choose another, or create them and use --skip-acls.", p.Generation)
+	inPlace := r.inPlace && len(r.options.Topics) > 0
+	if r.point.Access.ACLsUnknown && !inPlace {
+		r.Problem("Restore point %d has no ACLs, because the backup could not read them. Choose another, or create them and use --skip-acls.", r.Generation)
 	}
-	wanted := p.wantedACLs()
-	present, err := p.options.Cluster.Admin.DescribeACLs(ctx, client.ACLFilter{})
+	wanted := r.wantedACLs()
+	present, err := r.options.Cluster.Admin.DescribeACLs(ctx, client.ACLFilter{})
 	if errors.Is(err, kerr.SecurityDisabled) {
 		if len(wanted) > 0 {
-			p.problem("The backup has ACLs to restore, and the target has no authorizer, so every client could read the records. Set authorizer.class.name, or use --skip-acls.")
-		} else if p.point.Access.Authorizer {
-			p.problem("The source had an authorizer, and the target has no authorizer, so every client could read the records. Set authorizer.class.name, or use --skip-acls.")
+			r.Problem("The backup has ACLs to restore, and the target has no authorizer, so every client could read the records. Set authorizer.class.name, or use --skip-acls.")
+		} else if r.point.Access.Authorizer {
+			r.Problem("The source had an authorizer, and the target has no authorizer, so every client could read the records. Set authorizer.class.name, or use --skip-acls.")
 		}
 		return nil
 	}
@@ -111,47 +121,47 @@ func (p *Plan) planACLs(ctx context.Context) error {
 		return fmt.Errorf("read the target's ACLs: %w", err)
 	}
 	if inPlace {
-		p.planACLsInPlace(present)
+		r.planACLsInPlace(present)
 		return nil
 	}
-	p.warnOfDefaultAccess(slices.Concat(wanted, present))
-	p.warnOfDeniedWrites(wanted)
+	r.warnOfDefaultAccess(slices.Concat(wanted, present))
+	r.warnOfDeniedWrites(wanted)
 	missing := map[client.ACL]bool{}
 	for _, acl := range wanted {
 		missing[acl] = true
 	}
 	for _, acl := range present {
-		p.warnOfWiderAccess(acl, missing)
+		r.warnOfWiderAccess(acl, missing)
 	}
 	for _, acl := range present {
 		delete(missing, acl)
 	}
-	p.access.acls = sorting.KeysFunc(missing, func(a, b client.ACL) int { return strings.Compare(a.String(), b.String()) })
-	p.ACLs = len(missing)
+	r.access.acls = sorting.KeysFunc(missing, func(a, b client.ACL) int { return strings.Compare(a.String(), b.String()) })
+	r.ACLs = len(missing)
 	return nil
 }
 
 // warnOfDefaultAccess names the topics that none of the target's future ACLs applies to, if the target
 // may open them. It is only a warning, because neither cluster shows the value of the key.
-func (p *Plan) warnOfDefaultAccess(acls []client.ACL) {
-	if !p.point.Access.Authorizer || !p.brokers.MayAllowIfNoACL {
+func (r *accessPlanner) warnOfDefaultAccess(acls []client.ACL) {
+	if !r.point.Access.Authorizer || !r.brokers.MayAllowIfNoACL {
 		return
 	}
 	var open []string
-	for _, t := range p.Topics {
+	for _, t := range r.Topics {
 		if !slices.ContainsFunc(acls, func(acl client.ACL) bool { return apply.Covers(acl, t.Name) }) {
 			open = append(open, t.Name)
 		}
 	}
 	if len(open) > 0 {
-		p.warn("The target sets allow.everyone.if.no.acl.found, and brokers do not show its value. If it is true, EVERY CLIENT CAN READ these topics, which have no ACL: %s. "+
+		r.Warn("The target sets allow.everyone.if.no.acl.found, and brokers do not show its value. If it is true, EVERY CLIENT CAN READ these topics, which have no ACL: %s. "+
 			"Check that it is false or as in the source, or create ACLs first.", strings.Join(open, ", "))
 	}
 }
 
 // warnOfDeniedWrites points out ACLs that were probably meant to stop only the source's producers, as those
 // of "cluster promote --deny-writes" are.
-func (p *Plan) warnOfDeniedWrites(acls []client.ACL) {
+func (r *accessPlanner) warnOfDeniedWrites(acls []client.ACL) {
 	var names []string
 	for _, acl := range acls {
 		deniesAllUsers := acl.Permission == "DENY" && acl.Principal == "User:*" && acl.Host == "*"
@@ -160,69 +170,69 @@ func (p *Plan) warnOfDeniedWrites(acls []client.ACL) {
 		}
 	}
 	if len(names) > 0 {
-		p.warn("The backup has ACLs that deny WRITE to all users, as after barnabas cluster promote --deny-writes, and the target gets them too. "+
+		r.Warn("The backup has ACLs that deny WRITE to all users, as after barnabas cluster promote --deny-writes, and the target gets them too. "+
 			"Delete them before you start the producers. Their topics are: %s.", listNames(names))
 	}
 }
 
 // warnOfWiderAccess points out an ACL of the target that allows more than the backup did.
-func (p *Plan) warnOfWiderAccess(acl client.ACL, wanted map[client.ACL]bool) {
+func (r *accessPlanner) warnOfWiderAccess(acl client.ACL, wanted map[client.ACL]bool) {
 	if acl.Permission != "ALLOW" || wanted[acl] {
 		return
 	}
-	if i := slices.IndexFunc(p.Topics, func(t *Topic) bool { return apply.Covers(acl, t.Name) && !wanted[apply.Literal(acl, t.Name)] }); i >= 0 {
-		p.warn("An ACL of the target that the backup does not have applies to topic %s: %s", p.Topics[i].Name, acl)
+	if i := slices.IndexFunc(r.Topics, func(t *Topic) bool { return apply.Covers(acl, t.Name) && !wanted[apply.Literal(acl, t.Name)] }); i >= 0 {
+		r.Warn("An ACL of the target that the backup does not have applies to topic %s: %s", r.Topics[i].Name, acl)
 	}
 }
 
-func (p *Plan) planQuotas(ctx context.Context) error {
-	if len(p.point.Access.Quotas) == 0 {
+func (r *accessPlanner) planQuotas(ctx context.Context) error {
+	if len(r.point.Access.Quotas) == 0 {
 		return nil
 	}
-	described, err := p.options.Cluster.Admin.DescribeClientQuotas(ctx, client.QuotaFilter{})
+	described, err := r.options.Cluster.Admin.DescribeClientQuotas(ctx, client.QuotaFilter{})
 	if err != nil {
 		return fmt.Errorf("read the target's quotas: %w", err)
 	}
-	p.access.quotas, _, err = apply.PlanQuotas(described, p.point.Access.Quotas, nil)
-	p.Quotas = len(p.access.quotas)
+	r.access.quotas, _, err = apply.PlanQuotas(described, r.point.Access.Quotas, nil)
+	r.Quotas = len(r.access.quotas)
 	return err
 }
 
-func (p *Plan) planGroupConfigs(ctx context.Context, groups map[string]state.Group) error {
-	present, err := p.options.Cluster.Configs(ctx, client.GroupConfigs, sorting.Keys(groups))
+func (r *accessPlanner) planGroupConfigs(ctx context.Context, groups map[string]state.Group) error {
+	present, err := r.options.Cluster.Configs(ctx, client.GroupConfigs, sorting.Keys(groups))
 	if err != nil {
 		return fmt.Errorf("read the configurations of the target's groups: %w", err)
 	}
-	p.access.groups = client.ConfigChanges{}
+	r.access.groups = client.ConfigChanges{}
 	for id, g := range groups {
 		for key, value := range g.Configs {
 			if _, set := present[id].Own[key]; !set {
 				resource := client.GroupConfigs(id)
-				p.access.groups[resource] = append(p.access.groups[resource], client.Set(key, value))
-				p.GroupConfigs++
+				r.access.groups[resource] = append(r.access.groups[resource], client.Set(key, value))
+				r.GroupConfigs++
 			}
 		}
 	}
-	if len(p.access.groups) == 0 {
+	if len(r.access.groups) == 0 {
 		return nil
 	}
-	if err := p.options.Cluster.Admin.ValidateOnly().AlterConfigs(ctx, p.access.groups); err != nil {
-		p.problem("The target refuses the configuration of a group. Set that key in the target first: %v", err)
+	if err := r.options.Cluster.Admin.ValidateOnly().AlterConfigs(ctx, r.access.groups); err != nil {
+		r.Problem("The target refuses the configuration of a group. Set that key in the target first: %v", err)
 	}
 	return nil
 }
 
-func (p *Plan) planUsers(ctx context.Context) error {
-	if len(p.point.Access.Users) == 0 {
+func (r *accessPlanner) planUsers(ctx context.Context) error {
+	if len(r.point.Access.Users) == 0 {
 		return nil
 	}
-	present, err := p.options.Cluster.Admin.DescribeUserSCRAMCredentials(ctx)
+	present, err := r.options.Cluster.Admin.DescribeUserSCRAMCredentials(ctx)
 	if err != nil {
 		return fmt.Errorf("read the target's SCRAM users: %w", err)
 	}
-	for _, name := range p.point.Access.Users {
+	for _, name := range r.point.Access.Users {
 		if !slices.ContainsFunc(present, func(u client.SCRAMUser) bool { return u.Name == name }) {
-			p.Users = append(p.Users, name)
+			r.Users = append(r.Users, name)
 		}
 	}
 	return nil
@@ -252,11 +262,11 @@ func (e *execution) applyAccess(ctx context.Context) error {
 }
 
 // groupsOfTopics returns the groups whose configurations come with the selected topics.
-func (p *Plan) groupsOfTopics() map[string]state.Group {
+func (r *accessPlanner) groupsOfTopics() map[string]state.Group {
 	groups := map[string]state.Group{}
-	for _, t := range p.Topics {
+	for _, t := range r.Topics {
 		for _, id := range t.groups() {
-			if group, configured := p.point.Groups[id]; configured {
+			if group, configured := r.point.Groups[id]; configured {
 				groups[id] = group
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"barnabas/client"
+	"barnabas/internal/backup/restore/restoretest"
 	"barnabas/internal/backup/state"
 )
 
@@ -43,7 +44,7 @@ func TestACLsOfSelectedTopicsOpenNoOtherTopic(t *testing.T) {
 		for _, acl := range saved {
 			p.point.Access.ACLs = append(p.point.Access.ACLs, state.ACL(acl))
 		}
-		if got := p.wantedACLs(); !slices.Equal(got, c.want) {
+		if got := p.accessPlanner().wantedACLs(); !slices.Equal(got, c.want) {
 			t.Errorf("%s: got %v", name, got)
 		}
 	}
@@ -71,11 +72,11 @@ func TestACopyInItsOwnClusterGetsOnlyTheCurrentACLs(t *testing.T) {
 			for _, acl := range c.saved {
 				p.point.Access.ACLs = append(p.point.Access.ACLs, state.ACL(acl))
 			}
-			p.planACLsInPlace(c.present)
+			p.accessPlanner().planACLsInPlace(c.present)
 			if !slices.Equal(p.access.acls, c.want) {
 				t.Errorf("the target gets %v", p.access.acls)
 			}
-			wantReport(t, p.findings, nil, c.report...)
+			restoretest.WantReport(t, p.Findings, nil, c.report...)
 		})
 	}
 }
@@ -93,7 +94,7 @@ func TestThePlanWarnsOfTopicsThatEveryClientMayRead(t *testing.T) {
 		p, _ := newOrdersPlan()
 		p.point.Access.Authorizer = c.authorizer
 		p.brokers.MayAllowIfNoACL = c.mayAllow
-		p.warnOfDefaultAccess(c.acls)
+		p.accessPlanner().warnOfDefaultAccess(c.acls)
 		if (len(p.Warnings) > 0) != c.want {
 			t.Errorf("%+v: %q", c, p.Warnings)
 		}
@@ -103,16 +104,16 @@ func TestThePlanWarnsOfTopicsThatEveryClientMayRead(t *testing.T) {
 func TestThePlanWarnsOfACLsThatStopAllProducers(t *testing.T) {
 	denial := client.ACL{ResourceType: "TOPIC", PatternType: "LITERAL", ResourceName: "orders", Principal: "User:*", Host: "*", Operation: "WRITE", Permission: "DENY"}
 	p, _ := newOrdersPlan()
-	p.warnOfDeniedWrites([]client.ACL{
+	p.accessPlanner().warnOfDeniedWrites([]client.ACL{
 		changedACL(denial, func(acl *client.ACL) { acl.ResourceType = "TRANSACTIONAL_ID" }),
 		changedACL(denial, func(acl *client.ACL) { acl.Principal = "User:shop" }),
 		changedACL(denial, func(acl *client.ACL) { acl.Host = "192.0.2.1" }),
 		changedACL(denial, func(acl *client.ACL) { acl.Operation = "READ" }),
 		changedACL(denial, func(acl *client.ACL) { acl.Permission = "ALLOW" }),
 	})
-	wantReport(t, p.findings, nil)
-	p.warnOfDeniedWrites([]client.ACL{denial})
-	wantReport(t, p.findings, nil, "warning: Their topics are: orders.")
+	restoretest.WantReport(t, p.Findings, nil)
+	p.accessPlanner().warnOfDeniedWrites([]client.ACL{denial})
+	restoretest.WantReport(t, p.Findings, nil, "warning: Their topics are: orders.")
 }
 
 func TestThePlanWarnsOfAnACLOfTheTargetThatAllowsMore(t *testing.T) {
@@ -127,7 +128,7 @@ func TestThePlanWarnsOfAnACLOfTheTargetThatAllowsMore(t *testing.T) {
 		"a denial":                 {present: changedACL(prefixACL, func(acl *client.ACL) { acl.Permission = "DENY" })},
 	} {
 		p, _ := newOrdersPlan()
-		p.warnOfWiderAccess(c.present, map[client.ACL]bool{c.wanted: true})
+		p.accessPlanner().warnOfWiderAccess(c.present, map[client.ACL]bool{c.wanted: true})
 		if (len(p.Warnings) > 0) != c.want {
 			t.Errorf("%s: %q", name, p.Warnings)
 		}

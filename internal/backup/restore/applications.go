@@ -6,25 +6,26 @@ import (
 	"maps"
 	"strings"
 
+	"barnabas/internal/backup/restore/archive"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/record"
 )
 
 // warnOfStreamsApplications names the groups that get offsets and have internal topics of Kafka Streams.
-func (p *Plan) warnOfStreamsApplications() {
+func (r *review) warnOfStreamsApplications() {
 	inputs := map[string][]string{}
 	copied := map[state.ID]bool{}
-	for _, t := range p.Topics {
+	for _, t := range r.Topics {
 		copied[t.id] = t.Kind == state.Copied && t.Name == t.Source
 		for group := range t.offsets {
-			if !isStreamsTopic(group, t.Source) {
+			if !archive.IsStreamsTopic(group, t.Source) {
 				inputs[group] = append(inputs[group], t.Name)
 			}
 		}
 	}
 	var internal []state.ID
-	for id, t := range p.point.Topics {
+	for id, t := range r.point.Topics {
 		if strings.HasSuffix(t.Name, "-changelog") || strings.HasSuffix(t.Name, "-repartition") {
 			internal = append(internal, id)
 		}
@@ -32,28 +33,22 @@ func (p *Plan) warnOfStreamsApplications() {
 	for _, group := range sorting.Keys(inputs) {
 		found := false
 		// A generation reads its topics at different moments.
-		consistent := !p.point.isGeneration()
+		consistent := !r.point.IsGeneration()
 		for _, id := range internal {
-			if isStreamsTopic(group, p.point.Topics[id].Name) {
+			if archive.IsStreamsTopic(group, r.point.Topics[id].Name) {
 				found = true
 				consistent = consistent && copied[id]
 			}
 		}
 		switch {
 		case found && consistent:
-			p.warn("Group %s is a Streams application. Delete its local state before you start it, because that is newer than the restored changelog topics.", group)
+			r.Warn("Group %s is a Streams application. Delete its local state before you start it, because that is newer than the restored changelog topics.", group)
 		case found:
-			p.warn("Group %s is a Streams application, and its offsets and state are not restored to one moment. If it continues from them, its results can "+
+			r.Warn("Group %s is a Streams application, and its offsets and state are not restored to one moment. If it continues from them, its results can "+
 				"lack records or count them twice. Delete its local state before you start it. To compute the results again from the restored input, "+
 				"also run streams-application-reset; its input topics are %s.", group, strings.Join(inputs[group], ", "))
 		}
 	}
-}
-
-// isStreamsTopic reports whether a name is that of a changelog or repartition topic of an application.
-func isStreamsTopic(application, topic string) bool {
-	rest, found := strings.CutPrefix(topic, application+"-")
-	return found && (strings.HasSuffix(rest, "-changelog") || strings.HasSuffix(rest, "-repartition"))
 }
 
 // addConnector notes the connector of a record, if that is of Connect's offsets topic. Its key is then an
@@ -70,17 +65,17 @@ func (t *Topic) addConnector(r *record.Record) {
 
 // warnOfConnectors names the source connectors if some topics end before the point, which their positions
 // do not. A position does not say which topic its records went to.
-func (p *Plan) warnOfConnectors() {
+func (r *review) warnOfConnectors() {
 	connectors := map[string]bool{}
 	var behind []string
-	for _, t := range p.Topics {
+	for _, t := range r.Topics {
 		maps.Copy(connectors, t.connectors)
 		if t.Kind != state.Copied && t.saved.Role == "" && len(t.Losses) > 0 {
 			behind = append(behind, t.Name)
 		}
 	}
 	if len(connectors) > 0 && len(behind) > 0 {
-		p.warn("The positions of these source connectors can be ahead of the restored records: %s. One that writes to %s skips what is lost there, unless you set its offsets back before you start it.",
+		r.Warn("The positions of these source connectors can be ahead of the restored records: %s. One that writes to %s skips what is lost there, unless you set its offsets back before you start it.",
 			strings.Join(sorting.Keys(connectors), ", "), strings.Join(behind, " or "))
 	}
 }

@@ -5,19 +5,21 @@ import (
 	"testing"
 
 	"barnabas/client"
+	"barnabas/internal/backup/restore/archive"
+	"barnabas/internal/backup/restore/restoretest"
 	"barnabas/internal/backup/state"
 )
 
 // A word count that was backed up while it ran ended at 799 of 820: the rest was in its repartition topic.
 func TestThePlanWarnsOfAStreamsApplication(t *testing.T) {
-	wantText(t, streamsWarnings(t, state.Unprotected), "Group wc is a Streams application", "local state", "streams-application-reset", "input topics are words.")
+	restoretest.WantText(t, streamsWarnings(t, state.Unprotected), "Group wc is a Streams application", "local state", "streams-application-reset", "input topics are words.")
 	if consistent := streamsWarnings(t, state.Copied); !strings.Contains(consistent[0], "Delete its local state") || strings.Contains(consistent[0], "reset") {
 		t.Errorf("with all its topics copied: %s", consistent)
 	}
 }
 
 func streamsWarnings(t *testing.T, kind state.Kind) []string {
-	p := &Plan{point: noPoint()}
+	p := &Plan{point: archive.NoPoint()}
 	for name, groups := range map[string][]string{"words": {"wc", "w", "audit"}, "wc-counts-repartition": {"wc", "audit"}, "wc-counts-changelog": nil} {
 		topic := &Topic{Name: name, Source: name, Kind: kind, id: state.ID{byte(len(p.Topics))}, offsets: map[string]client.Offsets{}}
 		for _, group := range groups {
@@ -26,7 +28,7 @@ func streamsWarnings(t *testing.T, kind state.Kind) []string {
 		p.Topics = append(p.Topics, topic)
 		p.point.Topics[topic.id] = state.Topic{Name: name}
 	}
-	p.warnOfStreamsApplications()
+	p.review().warnOfStreamsApplications()
 	if len(p.Warnings) != 1 {
 		t.Fatalf("the warnings are %q", p.Warnings)
 	}
@@ -45,7 +47,7 @@ func TestAnApplicationIsAtOneMomentOnlyWithAllItsInternalTopics(t *testing.T) {
 		}
 	}
 	changelog := with("app-counts-changelog", func(*Topic) {})
-	testReports(t, func(_ *testing.T, p *Plan, _ *Topic) { p.warnOfStreamsApplications() }, map[string]planCase{
+	testReports(t, func(_ *testing.T, p *Plan, _ *Topic) { p.review().warnOfStreamsApplications() }, map[string]planCase{
 		"a changelog":                      {change: changelog, want: []string{"warning: is newer than the restored changelog"}},
 		"in a generation":                  {change: both(changelog, inGeneration), want: []string{reset}},
 		"a renamed changelog":              {change: with("app-counts-changelog", func(topic *Topic) { topic.Name = "copy" }), want: []string{reset}},

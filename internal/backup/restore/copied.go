@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"barnabas/internal/backup/progress"
+	"barnabas/internal/backup/restore/archive"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
@@ -46,23 +47,23 @@ func (p *Plan) planCopiedRecords(ctx context.Context) error {
 	}
 	if p.options.Rules.recordsAreLoaded {
 		p.countLoaded(copied)
-	} else if len(copied) > 0 && !p.point.isGeneration() {
+	} else if len(copied) > 0 && !p.point.IsGeneration() {
 		if err := p.measure(ctx, copied); err != nil {
 			return err
 		}
 	}
 	for _, t := range copied {
 		if t.saved.Role == state.ConnectConfigs {
-			t.warn("Topic %s has Connect's configurations, with any passwords in them. A worker that uses it starts their connectors.", t.Name)
+			t.Warn("Topic %s has Connect's configurations, with any passwords in them. A worker that uses it starts their connectors.", t.Name)
 		}
 		// A generation has only small topics, and does not know their roles.
-		if !p.point.isGeneration() && t.saved.Role != state.Schemas && t.saved.Role != state.ConnectOffsets {
+		if !p.point.IsGeneration() && t.saved.Role != state.Schemas && t.saved.Role != state.ConnectOffsets {
 			continue
 		}
 		p.options.Progress("reading the records of %s", t.Source)
 		err := p.scan(ctx, t)
-		if isGone(err) {
-			t.problem("The records of topic %s cannot be read: %v. Choose an older backup with --generation, or use --exclude.", t.Source, err)
+		if archive.IsGone(err) {
+			t.Problem("The records of topic %s cannot be read: %v. Choose an older backup with --generation, or use --exclude.", t.Source, err)
 			continue
 		}
 		if err == nil {
@@ -82,7 +83,7 @@ func (p *Plan) scan(ctx context.Context, t *Topic) error {
 	oldest := time.Now().UnixMilli()
 	t.schemaIDs = schemaIDs{}
 	t.connectors = map[string]bool{}
-	err := p.archive.skipping(noteInto(&lost)).readRecords(ctx, p.point, t.filledPartitions(), func(_ state.PartitionID, r *record.Record) error {
+	err := p.archive.Skipping(noteInto(&lost)).ReadRecords(ctx, p.point, t.filledPartitions(), func(_ state.PartitionID, r *record.Record) error {
 		records++
 		size += int64(len(r.Key) + len(r.Value))
 		oldest = min(oldest, r.Timestamp)
@@ -94,7 +95,7 @@ func (p *Plan) scan(ctx context.Context, t *Topic) error {
 	if !t.createdEarlier && err == nil {
 		t.damage = lost
 	}
-	if p.point.isGeneration() {
+	if p.point.IsGeneration() {
 		t.Records = records
 		t.Bytes = size
 		p.checkOldest(t, oldest)
@@ -104,7 +105,7 @@ func (p *Plan) scan(ctx context.Context, t *Topic) error {
 
 // measure estimates topics of a journal, and warns of their retention.
 func (p *Plan) measure(ctx context.Context, topics []*Topic) error {
-	sizes, err := p.archive.journal.Sizes(ctx, p.point.Point)
+	sizes, err := p.archive.Journal.Sizes(ctx, p.point.Point)
 	if err != nil {
 		return err
 	}
@@ -118,7 +119,7 @@ func (p *Plan) measure(ctx context.Context, topics []*Topic) error {
 			largest = max(largest, sizes[id])
 		}
 		if limit := p.retention(t, "retention.bytes"); limit >= 0 && largest > limit {
-			t.warn("Topic %s: a partition has about %d bytes, which is more than retention.bytes, so the brokers may delete its oldest records at once. "+
+			t.Warn("Topic %s: a partition has about %d bytes, which is more than retention.bytes, so the brokers may delete its oldest records at once. "+
 				"--config retention.bytes=-1 keeps them.", t.Name, largest)
 		}
 		switch expiry := p.expiry(t); {
@@ -141,7 +142,7 @@ var errSampled = errors.New("all partitions are sampled")
 // sampleOldest warns of the topics whose first batch is older than their retention. It reads one partition of each
 // topic, because every further partition can cost another download.
 func (p *Plan) sampleOldest(ctx context.Context, samples map[state.PartitionID]*Topic, sizes map[state.PartitionID]int64) error {
-	heads := point{Header: p.point.Header, State: p.point.Clone()}
+	heads := archive.Point{Header: p.point.Header, State: p.point.Clone()}
 	from := map[state.PartitionID]kafka.Offset{}
 	for id := range samples {
 		head := heads.Partitions[id]
@@ -151,7 +152,7 @@ func (p *Plan) sampleOldest(ctx context.Context, samples map[state.PartitionID]*
 		heads.Partitions[id] = head
 		from[id] = head.Start
 	}
-	err := p.archive.skipping(noteInto(&damage{})).read(ctx, heads, from, func(id state.PartitionID, batches []byte) error {
+	err := p.archive.Skipping(noteInto(&damage{})).Read(ctx, heads, from, func(id state.PartitionID, batches []byte) error {
 		if first, err := record.ParseHeader(batches); err == nil && samples[id] != nil {
 			p.checkOldest(samples[id], first.MaxTimestamp)
 			delete(samples, id)
@@ -169,7 +170,7 @@ func (p *Plan) sampleOldest(ctx context.Context, samples map[state.PartitionID]*
 
 func (p *Plan) checkOldest(t *Topic, oldest kafka.TimestampMs) {
 	if oldest >= 0 && oldest < p.expiry(t) {
-		t.warnOfExpiry("its first records, from " + formatTime(time.UnixMilli(oldest)) + ", are")
+		t.warnOfExpiry("its first records, from " + archive.FormatTime(time.UnixMilli(oldest)) + ", are")
 	}
 }
 
@@ -178,7 +179,7 @@ func (p *Plan) countLoaded(topics []*Topic) {
 	for _, t := range topics {
 		t.Records = t.countOffsets()
 		if t.Records > 0 && p.point.Ended.UnixMilli() < p.expiry(t) {
-			t.warn("Topic %s: the restore point is older than retention.ms, so the brokers will delete all its records. barnabas cluster restore --config retention.ms=-1 keeps them.", t.Name)
+			t.Warn("Topic %s: the restore point is older than retention.ms, so the brokers will delete all its records. barnabas cluster restore --config retention.ms=-1 keeps them.", t.Name)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"barnabas/internal/backup/journal"
+	"barnabas/internal/backup/restore/archive"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
@@ -78,14 +79,7 @@ func (d *damage) offsets() (n int64) {
 	return n
 }
 
-// skipping returns an archive whose reads pass the offsets of damaged objects to onLoss, and go on unless that fails.
-func (a *archive) skipping(onLoss func(journal.Loss) error) *archive {
-	skipping := *a
-	skipping.onLoss = onLoss
-	return &skipping
-}
-
-// noteInto returns a function for skipping that only records the losses.
+// noteInto returns a function for Archive.Skipping that only records the losses.
 func noteInto(d *damage) func(journal.Loss) error {
 	return func(l journal.Loss) error {
 		d.add(l)
@@ -99,7 +93,7 @@ func noteInto(d *damage) func(journal.Loss) error {
 // records whose object has been lost since. The lost offsets of such a topic are the ones that the earlier run
 // recorded as skipped.
 func (p *Plan) findDamage(ctx context.Context) error {
-	if p.Generation == 0 || p.point.isGeneration() {
+	if p.Generation == 0 || p.point.IsGeneration() {
 		return nil
 	}
 	if err := p.readSkippedRanges(ctx); err != nil {
@@ -120,11 +114,11 @@ func (p *Plan) findDamage(ctx context.Context) error {
 		return nil
 	}
 	p.options.Progress("looking for missing objects")
-	losses, err := p.archive.journal.FindLosses(ctx, p.point.Point, from)
+	losses, err := p.archive.Journal.FindLosses(ctx, p.point.Point, from)
 	for _, l := range losses {
 		topics[l.Topic].damage.add(l)
 	}
-	return sourceError(err)
+	return archive.SourceError(err)
 }
 
 // planDamage reports the lost offsets of a topic. They are problems unless the operator accepts them with AllowGaps,
@@ -137,12 +131,12 @@ func (p *Plan) planDamage(t *Topic) {
 		t.Missing += t.damage.offsets()
 		t.damage.reported = p.describeDamage(t)
 		for _, text := range t.damage.reported {
-			t.lose("%s", text)
+			t.Lose("%s", text)
 		}
 		return
 	}
 	for _, partition := range sorting.Keys(t.damage.lost) {
-		t.problem("Topic %s lacks %s. %s.", t.Source, describeRanges(partition, t.damage.lost[partition]), allowGapsAdvice)
+		t.Problem("Topic %s lacks %s. %s.", t.Source, describeRanges(partition, t.damage.lost[partition]), allowGapsAdvice)
 	}
 }
 
@@ -187,7 +181,7 @@ func describeRanges(partition int32, ranges []lostRange) string {
 	return fmt.Sprintf("%s, because these objects are missing or damaged: %s", text, strings.Join(objects, ", "))
 }
 
-// readCopied is archive.read for the records that an execution writes. Unless checkLoss is nil, it is asked about
+// readCopied is Archive.Read for the records that an execution writes. Unless checkLoss is nil, it is asked about
 // each new loss, and can refuse it with an error.
 //
 // A continued restore does not read again the records that the target has, so it would not meet a damaged object
@@ -220,7 +214,7 @@ func (e *execution) readCopied(ctx context.Context, topics []*Topic, from map[st
 		t.skipped.add(l)
 		return e.writeSkippedRanges(ctx, t, l.Partition)
 	}
-	return e.archive.skipping(onLoss).read(ctx, e.point, from, func(id state.PartitionID, batches []byte) error {
+	return e.archive.Skipping(onLoss).Read(ctx, e.point, from, func(id state.PartitionID, batches []byte) error {
 		batches, err := dropBatches(batches, byID[id.Topic].skipped.lost[id.Partition])
 		if err != nil || len(batches) == 0 {
 			return err
@@ -258,7 +252,7 @@ func (e *execution) updateLosses(topics []*Topic) {
 		t.Missing += t.skipped.offsets() - t.damage.offsets()
 		t.damage = t.skipped
 		for _, text := range e.describeDamage(t) {
-			e.lose("%s", text)
+			e.Lose("%s", text)
 		}
 	}
 }

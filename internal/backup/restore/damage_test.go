@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"barnabas/internal/backup/journal"
+	"barnabas/internal/backup/restore/archive"
+	"barnabas/internal/backup/restore/restoretest"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
@@ -61,9 +63,9 @@ func TestDamageIsRefusedUnlessTheOperatorHasAcceptedIt(t *testing.T) {
 }
 
 func TestThePlanFindsAMissingObjectUnlessAnEarlierRunMayHaveReadIt(t *testing.T) {
-	b, _, _ := threePoints(t)
-	b.losePack(2)
-	p := choose(t, b.newPlan(Options{}))
+	b, _, _ := restoretest.ThreePoints(t)
+	b.LosePack(2)
+	p := choose(t, newPlan(b, Options{}))
 	orders := p.Topics[0]
 	users := p.Topics[1]
 	users.createdEarlier = true
@@ -89,18 +91,18 @@ func TestAnExecutionSkipsOnlyWhatIsRecordedAsSkipped(t *testing.T) {
 		"a loss below it":            {lostPack: 2, skipped: []lostRange{{From: 2, To: 3}}, err: "add --allow-gaps"},
 		"a loss that is not allowed": {lostPack: 2, allowGaps: true, err: errCounted.Error()},
 	} {
-		b, id, _ := threePoints(t)
+		b, id, _ := restoretest.ThreePoints(t)
 		if c.lostPack > 0 {
-			b.losePack(c.lostPack)
+			b.LosePack(c.lostPack)
 		}
-		e := &execution{Plan: choose(t, b.newPlan(Options{Topics: []string{"orders"}, AllowGaps: c.allowGaps}))}
+		e := &execution{Plan: choose(t, newPlan(b, Options{Topics: []string{"orders"}, AllowGaps: c.allowGaps}))}
 		if c.skipped != nil {
 			e.Topics[0].skipped.set(0, c.skipped)
 		}
 		var got []kafka.Offset
 		err := e.readCopied(t.Context(), e.Topics, map[state.PartitionID]kafka.Offset{{Topic: id}: 0}, func(state.PartitionID) error { return errCounted },
 			func(_ state.PartitionID, batches []byte) error {
-				return eachRecord(batches, func(r *record.Record) error {
+				return archive.EachRecord(batches, func(r *record.Record) error {
 					got = append(got, r.Offset)
 					return nil
 				})

@@ -20,16 +20,16 @@ func isHostSpecific(key string) bool {
 }
 
 // planDefaults restores the dynamic defaults of the brokers, and names those that it leaves out.
-func (p *Plan) planDefaults(ctx context.Context) error {
-	saved := p.point.Cluster
+func (r *accessPlanner) planDefaults(ctx context.Context) error {
+	saved := r.point.Cluster
 	if len(saved.Withheld) > 0 {
-		p.warn("Set these cluster defaults again, because a backup cannot hold their secret values: %s.", strings.Join(saved.Withheld, ", "))
+		r.Warn("Set these cluster defaults again, because a backup cannot hold their secret values: %s.", strings.Join(saved.Withheld, ", "))
 	}
 	if len(saved.Defaults) == 0 {
 		return nil
 	}
 	cluster := client.BrokerConfigs("")
-	described, readErr := p.options.Cluster.Admin.DescribeConfigs(ctx, cluster)
+	described, readErr := r.options.Cluster.Admin.DescribeConfigs(ctx, cluster)
 	if readErr != nil && !isRefusal(readErr) {
 		return fmt.Errorf("read the target's defaults: %w", readErr)
 	}
@@ -55,10 +55,10 @@ func (p *Plan) planDefaults(ctx context.Context) error {
 		case set && !automatic:
 			reason = "the target has set " + current
 		default:
-			err := p.options.Cluster.Admin.ValidateOnly().AlterConfigs(ctx, client.ConfigChanges{cluster: {change}})
+			err := r.options.Cluster.Admin.ValidateOnly().AlterConfigs(ctx, client.ConfigChanges{cluster: {change}})
 			if err == nil {
-				p.access.defaults = append(p.access.defaults, change)
-				p.note("The cluster default %s=%s is restored.", key, saved.Defaults[key])
+				r.access.defaults = append(r.access.defaults, change)
+				r.note("The cluster default %s=%s is restored.", key, saved.Defaults[key])
 				continue
 			}
 			if !isRefusal(err) {
@@ -69,15 +69,15 @@ func (p *Plan) planDefaults(ctx context.Context) error {
 		}
 		// If the target forbids a default, its operator has decided against it, and a warning is enough. An
 		// internal error of the target is no such decision. It counts as a loss, and the next run tries again.
-		report := p.warn
-		if errors.Is(cause, kerr.UnknownServerError) && p.options.Rules.hasNoNextRun {
+		report := r.Warn
+		if errors.Is(cause, kerr.UnknownServerError) && r.options.Rules.hasNoNextRun {
 			return fmt.Errorf("check the default %s: %w", key, cause)
 		}
 		if errors.Is(cause, kerr.UnknownServerError) {
-			report = p.lose
+			report = r.Lose
 		}
 		report("The cluster default %s=%s is not restored, because %s.", key, saved.Defaults[key], reason)
 	}
-	p.Defaults = len(p.access.defaults)
+	r.Defaults = len(r.access.defaults)
 	return nil
 }

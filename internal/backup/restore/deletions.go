@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/backup/restore/archive"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
@@ -33,36 +34,36 @@ type deletion struct {
 
 // describeDeletions names the topics that a restore of the whole cluster omits because they were deleted
 // before its point (invariant 12).
-func (p *Plan) describeDeletions(ctx context.Context) error {
-	if len(p.options.Topics) > 0 {
+func (r *review) describeDeletions(ctx context.Context) error {
+	if len(r.options.Topics) > 0 {
 		return nil
 	}
-	deletions := p.listDeletions()
-	if len(deletions) == 0 || p.options.Rules.sourceHasStopped {
+	deletions := r.listDeletions()
+	if len(deletions) == 0 || r.options.Rules.sourceHasStopped {
 		return nil
 	}
-	if rules := p.options.Rules.deletions; rules != nil {
-		return p.checkMassDeletion(ctx, slices.DeleteFunc(deletions, func(d deletion) bool { return !rules.counted[d.id] }))
+	if rules := r.options.Rules.deletions; rules != nil {
+		return r.checkMassDeletion(ctx, slices.DeleteFunc(deletions, func(d deletion) bool { return !rules.counted[d.id] }))
 	}
 	var named []string
 	for _, d := range slices.Backward(deletions[max(0, len(deletions)-maxNamedDeletions):]) {
-		named = append(named, fmt.Sprintf("%s (by %s, --generation %d)", d.Name, formatTime(d.Noticed), d.LastPoint))
+		named = append(named, fmt.Sprintf("%s (by %s, --generation %d)", d.Name, archive.FormatTime(d.Noticed), d.LastPoint))
 	}
 	if omitted := len(deletions) - len(named); omitted > 0 {
 		named = append(named, fmt.Sprintf("and %d more, which barnabas cluster restore-points lists", omitted))
 	}
-	p.warn("These topics were deleted before the restore point, and are not restored: %s. --topic brings one back, and its --generation the cluster of that time.", strings.Join(named, ", "))
-	if p.options.Generation != 0 || !p.options.At.IsZero() {
+	r.Warn("These topics were deleted before the restore point, and are not restored: %s. --topic brings one back, and its --generation the cluster of that time.", strings.Join(named, ", "))
+	if r.options.Generation != 0 || !r.options.At.IsZero() {
 		return nil
 	}
-	return p.checkMassDeletion(ctx, deletions)
+	return r.checkMassDeletion(ctx, deletions)
 }
 
 // listDeletions returns the selected topics that were deleted and have not been restored since, oldest first.
-func (p *Plan) listDeletions() (deletions []deletion) {
-	restored := restoredInto(p.point)
-	for id, d := range p.point.Deleted {
-		if p.options.selects(d.Name) && !restored[restoredTopic{name: d.Name, from: fingerprint(id)}] {
+func (r *review) listDeletions() (deletions []deletion) {
+	restored := restoredInto(r.point)
+	for id, d := range r.point.Deleted {
+		if r.options.selects(d.Name) && !restored[restoredTopic{name: d.Name, from: archive.Fingerprint(id)}] {
 			deletions = append(deletions, deletion{id: id, Deleted: d})
 		}
 	}
@@ -78,10 +79,10 @@ type restoredTopic struct {
 	from uint32
 }
 
-func restoredInto(p point) map[restoredTopic]bool {
+func restoredInto(p archive.Point) map[restoredTopic]bool {
 	restored := map[restoredTopic]bool{}
 	for id, t := range p.Topics {
-		if from, ok := originOf(kafka.UUID(id)); ok {
+		if from, ok := archive.OriginOf(kafka.UUID(id)); ok {
 			restored[restoredTopic{name: t.Name, from: from.Topic}] = true
 		}
 	}
@@ -92,28 +93,28 @@ func restoredInto(p point) map[restoredTopic]bool {
 // topics. Suppose that a script deletes most topics by mistake. The backup records that within seconds, so its
 // newest point lacks them. A user who restores without choosing a point almost certainly wants the cluster as it
 // was before, and must not be told that all went well.
-func (p *Plan) checkMassDeletion(ctx context.Context, deletions []deletion) error {
-	burst := largestBurst(slices.DeleteFunc(deletions, func(d deletion) bool { return p.point.Began.Sub(d.Noticed) > massDeletionWindow }))
+func (r *review) checkMassDeletion(ctx context.Context, deletions []deletion) error {
+	burst := largestBurst(slices.DeleteFunc(deletions, func(d deletion) bool { return r.point.Began.Sub(d.Noticed) > massDeletionWindow }))
 	if len(burst) == 0 {
 		return nil
 	}
-	before, established, err := p.establishedAt(ctx, burst[0].LastPoint)
-	if isGone(err) {
-		p.warn("Restore point %d, which has deleted topics, cannot be read: %v", burst[0].LastPoint, err)
+	before, established, err := r.establishedAt(ctx, burst[0].LastPoint)
+	if archive.IsGone(err) {
+		r.Warn("Restore point %d, which has deleted topics, cannot be read: %v", burst[0].LastPoint, err)
 		return nil
 	}
 	if err != nil {
-		return sourceError(err)
+		return archive.SourceError(err)
 	}
 	gone := slices.DeleteFunc(burst, func(d deletion) bool { return !slices.Contains(established, d.id) })
 	if 2*len(gone) <= len(established) {
 		return nil
 	}
-	if rules := p.options.Rules.deletions; rules != nil {
-		p.lose(rules.loss, len(gone), len(established), formatTime(before.Began))
+	if rules := r.options.Rules.deletions; rules != nil {
+		r.Lose(rules.loss, len(gone), len(established), archive.FormatTime(before.Began))
 	} else {
-		p.lose("%d of the cluster's %d topics were deleted after %s, and are not restored. --at %s restores the cluster as it was before. If the deletion was intended, use --generation %d.",
-			len(gone), len(established), formatTime(before.Began), formatExactTime(before.Ended), p.Generation)
+		r.Lose("%d of the cluster's %d topics were deleted after %s, and are not restored. --at %s restores the cluster as it was before. If the deletion was intended, use --generation %d.",
+			len(gone), len(established), archive.FormatTime(before.Began), archive.FormatExactTime(before.Ended), r.Generation)
 	}
 	return nil
 }
@@ -121,18 +122,18 @@ func (p *Plan) checkMassDeletion(ctx context.Context, deletions []deletion) erro
 // establishedAt loads a point, and returns its established topics: the selected ones that have had records, and
 // that existed establishedAge earlier, or at the oldest point if the backup is younger. That keeps temporary
 // topics from counting. If no topic is that old, all selected topics that have had records count.
-func (p *Plan) establishedAt(ctx context.Context, number int64) (at point, established []state.ID, err error) {
-	at, err = p.archive.load(ctx, number)
+func (r *review) establishedAt(ctx context.Context, number int64) (at archive.Point, established []state.ID, err error) {
+	at, err = r.archive.Load(ctx, number)
 	if err != nil {
 		return at, nil, err
 	}
-	earlier, _, err := p.pointBefore(ctx, at.Point, establishedAge)
+	earlier, _, err := r.archive.PointBefore(ctx, at.Point, establishedAge)
 	if err != nil {
 		return at, nil, err
 	}
 	var used []state.ID
 	for id, t := range at.Topics {
-		if t.Kind == state.Followed || !p.options.selects(t.Name) || !hadRecords(at, id) {
+		if t.Kind == state.Followed || !r.options.selects(t.Name) || !hadRecords(at, id) {
 			continue
 		}
 		used = append(used, id)
@@ -163,21 +164,21 @@ func largestBurst(deletions []deletion) (largest []deletion) {
 // refuseEmptyRestore adds a problem if the plan has no topic, unless the user can only have meant the
 // point's settings (invariant 12). It looks at the point and not at what the target lacks, so that a
 // finished restore can be repeated.
-func (p *Plan) refuseEmptyRestore() {
-	if len(p.Topics) > 0 || len(p.options.Topics) > 0 || p.options.Rules.allowsNoTopic {
+func (r *review) refuseEmptyRestore() {
+	if len(r.Topics) > 0 || len(r.options.Topics) > 0 || r.options.Rules.allowsNoTopic {
 		return
 	}
-	defaults := len(p.point.Cluster.Defaults)
+	defaults := len(r.point.Cluster.Defaults)
 	// Every cluster sets this default by itself.
-	if _, set := p.point.Cluster.Defaults["min.insync.replicas"]; set {
+	if _, set := r.point.Cluster.Defaults["min.insync.replicas"]; set {
 		defaults--
 	}
-	hasSettings := defaults+len(p.point.Access.ACLs)+len(p.point.Access.Quotas)+len(p.point.Groups) > 0
-	switch deletions := p.listDeletions(); {
-	case len(deletions) > 0 && (len(p.options.Exclude) == 0 || !hasSettings):
-		p.problem("Restore point %d has no topic to restore, because they were deleted before it. --generation %d restores the cluster as it was before that.",
-			p.Generation, largestBurst(deletions)[0].LastPoint)
+	hasSettings := defaults+len(r.point.Access.ACLs)+len(r.point.Access.Quotas)+len(r.point.Groups) > 0
+	switch deletions := r.listDeletions(); {
+	case len(deletions) > 0 && (len(r.options.Exclude) == 0 || !hasSettings):
+		r.Problem("Restore point %d has no topic to restore, because they were deleted before it. --generation %d restores the cluster as it was before that.",
+			r.Generation, largestBurst(deletions)[0].LastPoint)
 	case !hasSettings:
-		p.problem("Restore point %d has nothing to restore. Check --from and --exclude; barnabas cluster restore-points lists the other points.", p.Generation)
+		r.Problem("Restore point %d has nothing to restore. Check --from and --exclude; barnabas cluster restore-points lists the other points.", r.Generation)
 	}
 }

@@ -1,6 +1,18 @@
 // Package restore brings a restore point, or some of its topics, back into a cluster. NewPlan only
 // reads, and Plan.Execute makes the changes. docs/design/backup.md explains the import.
 //
+// # Steps
+//
+//  1. Resolve turns the request into a point and its topics (type resolution). NewPlan adds the changes that the
+//     target needs, and a review of what the result lacks.
+//  2. Apply creates the ACLs, quotas and topics, and loads the records. It can be repeated.
+//  3. Release gives the groups their positions, and opens the topics.
+//
+// No step knows who has asked for it. What a promotion wants differently is in Rules.
+//
+// Package archive reads the points, timecut extends one to a requested time, and tiered handles remote segments.
+// Package groupplan restores groups without their topics. Package apply has the changes that a standby makes too.
+//
 // # Terms
 //
 //   - The source is the bucket that has the backup, or remote segments. The target is the cluster that is restored
@@ -20,21 +32,15 @@
 //     and releasing it opens it. A target that cannot import gets the records from a producer, at new offsets.
 //   - An incarnation is one of the topics that have had the same name, each with its own id.
 //   - An offset is issued once the original cluster has given it to a record, even if that record is not restored.
-//   - A gap is a range of offsets without restored records. Options.AllowGaps and gapsGroup concern only the gaps
+//   - A gap is a range of offsets without restored records. Options.AllowGaps and archive.GapsGroup concern only the gaps
 //     that a missing or damaged object leaves. The others are the unused offsets between the last restored record
 //     and the first new one.
 //   - A margin is a gap that the user asks for above the highest issued offset that the backup knows, so that new
 //     records do not reuse the offsets that it has not seen.
 //   - A progress.Extent has the offsets at which a restored partition starts, its records end, and new records
 //     begin.
-//   - A history is one sequence of records that a partition has had. A truncation begins another.
-//   - A piece is a remote segment that is restored, up to the offset at which it leaves the chosen history.
-//   - A consistent cut is a point for which the backup has read all partitions to their ends (state.Header.IsCut).
-//   - An outage is a period without a consistent cut that contains the requested time. Its base is the last point
-//     up to that time. A cut by time adds the records of a later point to the base, as far as their timestamps show
-//     that they are from before the time. A record is ambiguous if its timestamp does not show that.
+//   - A history is one sequence of records that a partition has had. A cut by time adds later records to a point.
 //   - A transaction is undecided if it committed while a point was taken, and the backup could not match its parts.
-//   - A placement works out the offset of one group in one partition, in a restore of groups.
 //   - A promotion is a restore that finishes and releases the held topics of a standby.
 //
 // # Invariants
@@ -58,8 +64,8 @@
 // # Files
 //
 //	plan.go          options, the plan, and the order of planning
+//	resolution.go    the state and the order of the first step
 //	target.go        the checks of the target and its store
-//	archive.go       the restore points and batches of a journal and of generations
 //	point.go         chooses the restore point
 //	incarnations.go  chooses among the topics that have had one name
 //	earlier.go       recognizes the topics of earlier runs
@@ -67,8 +73,7 @@
 //	rules.go         the choices that a caller can make differently
 //	promotion.go     the rules that finish the topics of a standby
 //	configurer.go    gives the topics of a standby the configurations of a restore
-//	outage.go        a time without a restore point; outage_topics.go, outage_partition.go and
-//	                 outage_transactions.go cut later records at it, and outage_report.go reports the result
+//	requested_time.go  a time without a restore point
 //	deletions.go     the topics that were deleted before the point
 //	never_copied.go  the offsets that were never copied
 //	finished.go      compares the topics that an earlier run has finished with the request
@@ -88,18 +93,12 @@
 //	access.go        ACLs, quotas and the configurations of groups
 //	defaults.go      the dynamic defaults of the brokers
 //	execute.go       the order of the changes
+//	release.go       the last step
 //	import.go        appends copied records at their offsets
 //	unused_offsets.go  records the gaps of a topic for the tools that show lag
 //	produce.go       produces copied records at new offsets, instead of importing them
 //	sender.go        a producer that stops at its first failure
 //	offsets.go       translates and commits the offsets of groups
-//	own_groups.go    leaves out the groups in which restores keep their state
 //	share.go         the start offsets of share groups
-//	group.go         the plan of a restore of groups, which changes no topic
-//	group_*.go       its points, its offsets, their checks against truncated and restored logs, and its execution
-//	source.go        the remote segments that the source has
-//	partition.go     the history of a tiered partition, its segments and its gaps
-//	rebuild.go       rebuilds the indexes of a segment from its log
-//	markers.go       the segments that abort open transactions
-//	segments.go      copies and records the segments of a topic
+//	segments.go      plans and records the segments of a topic
 package restore

@@ -14,6 +14,7 @@ import (
 	"barnabas/client"
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/progress"
+	"barnabas/internal/backup/restore/tiered"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/retry"
 	"barnabas/internal/base/workers"
@@ -21,19 +22,10 @@ import (
 	"barnabas/internal/protocol/kafka"
 )
 
-// semaphore limits what runs at a time to its capacity.
-type semaphore chan struct{}
-
-func (s semaphore) take() (release func()) {
-	s <- struct{}{}
-	return func() { <-s }
-}
-
 // execution is the state of Plan.Execute.
 type execution struct {
 	*Plan
-	// requests limits the copies of segments of all topics.
-	requests semaphore
+	segments *tiered.Copier
 	copied   atomic.Int64
 	total    int64
 	// failedGroups did not get their positions.
@@ -47,32 +39,17 @@ func (p *Plan) Execute(ctx context.Context) (warnings []string, err error) {
 	if len(p.Problems) > 0 {
 		return nil, errors.New("the plan has problems, so nothing was changed")
 	}
-	e := &execution{Plan: p, requests: make(semaphore, p.options.Parallelism), failedGroups: map[string]bool{}}
+	e := &execution{Plan: p, failedGroups: map[string]bool{}}
+	e.segments = tiered.NewCopier(p.options.Source, p.options.Target, p.options.Parallelism, e.reportBytes)
 	for _, t := range p.Topics {
 		e.total += t.Bytes
 	}
 	if err := e.applyAccess(ctx); err != nil { // invariant 5
 		return nil, err
 	}
-	// The topics that get imported or produced records are created before the slow copy of segments. That keeps
-	// clients from taking their names, and lets a run after an interruption find out from them which point was
-	// used.
-	e.eachTopic(ctx, e.remaining(byImport), e.createForImport)
-	e.eachTopic(ctx, e.remaining(byProducer), e.createForProducer)
-	e.eachTopic(ctx, e.remaining(bySegments), e.restoreSegments)
-	importErr := runForAll(ctx, e.remaining(byImport), e.importRecords)
-	produceErr := runForAll(ctx, e.remaining(byProducer), e.produceRecords)
-	filled := e.remaining(bySegments, byImport, byProducer)
-	withOffsets := slices.Concat(filled, e.finishedWithOffsets())
-	warnings, offsetsErr := e.commitOffsets(ctx, withOffsets)
-	shareWarnings, shareErr := e.setShareOffsets(ctx, withOffsets)
-	// A topic stays unfinished if one of its groups did not get its positions, so that the next run sets them. An
-	// imported topic also stays held until then.
-	filled = slices.DeleteFunc(filled, func(t *Topic) bool {
-		return slices.ContainsFunc(t.groups(), func(group string) bool { return e.failedGroups[group] })
-	})
-	e.eachTopic(ctx, filled, e.finish)
-	failures := []error{importErr, produceErr, offsetsErr, shareErr}
+	applyErr := e.applyRecords(ctx)
+	warnings, releaseErr := e.release(ctx)
+	failures := []error{applyErr, releaseErr}
 	for _, t := range p.Topics {
 		if t.failure != nil && !errors.Is(t.failure, errCommonStep) {
 			failures = append(failures, fmt.Errorf("topic %s: %w", t.Name, t.failure))
@@ -82,7 +59,20 @@ func (p *Plan) Execute(ctx context.Context) (warnings []string, err error) {
 	if err != nil && ctx.Err() != nil {
 		err = ctx.Err()
 	}
-	return append(warnings, shareWarnings...), err
+	return warnings, err
+}
+
+// applyRecords brings the topics to the point, and can be repeated. The failure of a single topic is kept in that topic.
+func (e *execution) applyRecords(ctx context.Context) error {
+	// The topics that get imported or produced records are created before the slow copy of segments. That keeps
+	// clients from taking their names, and lets a run after an interruption find out from them which point was
+	// used.
+	e.eachTopic(ctx, e.remaining(byImport), e.createForImport)
+	e.eachTopic(ctx, e.remaining(byProducer), e.createForProducer)
+	e.eachTopic(ctx, e.remaining(bySegments), e.restoreSegments)
+	importErr := runForAll(ctx, e.remaining(byImport), e.importRecords)
+	produceErr := runForAll(ctx, e.remaining(byProducer), e.produceRecords)
+	return errors.Join(importErr, produceErr)
 }
 
 // remaining returns the pending topics that use one of the methods, and have not failed in this run.
@@ -118,19 +108,6 @@ func runForAll(ctx context.Context, topics []*Topic, step func(context.Context, 
 		}
 	}
 	return err
-}
-
-func (e *execution) finish(ctx context.Context, t *Topic) error {
-	if err := e.storeUnusedOffsets(ctx, t); err != nil {
-		return err
-	}
-	switch t.method {
-	case byImport:
-		return e.release(ctx, t)
-	case byProducer:
-		return e.endLoading(ctx, t)
-	}
-	return e.storePhase(ctx, t, progress.Done)
 }
 
 // reportBytes adds to the bytes that are restored.
@@ -174,7 +151,7 @@ func (e *execution) prepare(ctx context.Context, t *Topic) error {
 		return err
 	}
 	transfers := t.transfers()
-	if err := e.copySegments(ctx, t, transfers); err != nil {
+	if err := e.segments.Copy(ctx, t.Name, t.progress.Target, transfers); err != nil {
 		return err
 	}
 	if t.progress.Phase == progress.Copying {

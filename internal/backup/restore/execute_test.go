@@ -9,6 +9,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/backup/progress"
+	"barnabas/internal/backup/restore/restoretest"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
@@ -16,7 +17,7 @@ import (
 
 func TestAPlanWithAProblemIsNotExecuted(t *testing.T) {
 	p, _ := newOrdersPlan()
-	p.problem("The topic exists.")
+	p.Problem("The topic exists.")
 	if _, err := p.Execute(t.Context()); err == nil {
 		t.Error("the execution has succeeded")
 	}
@@ -46,7 +47,7 @@ func TestATopicThatHasFailedOrFinishedGetsNoFurtherStep(t *testing.T) {
 
 func TestAnImportContinuesAtTheEndOfTheTarget(t *testing.T) {
 	p, _ := newOrdersPlan()
-	for end, want := range map[kafka.Offset]map[state.PartitionID]kafka.Offset{0: {ordersAtPoint: 10}, 99: {ordersAtPoint: 99}, 100: {}} {
+	for end, want := range map[kafka.Offset]map[state.PartitionID]kafka.Offset{0: {restoretest.OrdersAtPoint: 10}, 99: {restoretest.OrdersAtPoint: 99}, 100: {}} {
 		if got := firstMissing(p.Topics, map[kafka.TopicPartition]kafka.Offset{{Topic: "orders"}: end}); !maps.Equal(got, want) {
 			t.Errorf("after %d: %v", end, got)
 		}
@@ -54,9 +55,9 @@ func TestAnImportContinuesAtTheEndOfTheTarget(t *testing.T) {
 }
 
 func TestOnlyWholeBatchesWithRecordsCountAsTheLastRecord(t *testing.T) {
-	first := batchOf(t, record.BatchOptions{}, record.Record{})
-	next := batchOf(t, record.BatchOptions{BaseOffset: 1}, record.Record{})
-	marker := batchOf(t, record.BatchOptions{BaseOffset: 1, Transactional: true, Control: true, Producer: &record.Producer{ID: 1}}, record.EndTxnMarker{}.Record(0))
+	first := restoretest.BatchOf(t, record.BatchOptions{}, record.Record{})
+	next := restoretest.BatchOf(t, record.BatchOptions{BaseOffset: 1}, record.Record{})
+	marker := restoretest.BatchOf(t, record.BatchOptions{BaseOffset: 1, Transactional: true, Control: true, Producer: &record.Producer{ID: 1}}, record.EndTxnMarker{}.Record(0))
 	for name, c := range map[string]struct {
 		after []byte
 		want  kafka.Offset
@@ -107,7 +108,7 @@ func TestOnlyARegistrysTopicMayHaveMoreRecordsThanThePoint(t *testing.T) {
 	} {
 		_, orders := newOrdersPlan()
 		orders.schemaIDs = c.ids
-		if err := orders.checkEnds(map[state.PartitionID]*loader{ordersAtPoint: {written: c.written, next: 5}}); !errors.Is(err, c.want) {
+		if err := orders.checkEnds(map[state.PartitionID]*loader{restoretest.OrdersAtPoint: {written: c.written, next: 5}}); !errors.Is(err, c.want) {
 			t.Errorf("%s: got %v", name, err)
 		}
 	}
@@ -132,7 +133,7 @@ func TestATopicKeepsEveryRecordWhileItIsProducedTo(t *testing.T) {
 }
 
 func TestSinksRecognizeTheRecordsOfOnlyOneHistory(t *testing.T) {
-	for diverged, want := range map[kafka.Offset]kafka.UUID{kafka.NoOffset: kafka.UUID(ordersID), 0: {}} {
+	for diverged, want := range map[kafka.Offset]kafka.UUID{kafka.NoOffset: kafka.UUID(restoretest.OrdersID), 0: {}} {
 		_, orders := newOrdersPlan()
 		orders.extents[0].Diverged = diverged
 		if got := orders.describeOffsets().Source; got != want {

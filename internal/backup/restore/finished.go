@@ -26,7 +26,7 @@ func (p *Plan) reviewFinished(ctx context.Context) error {
 	}
 	texts, err := adminops.DescribeGaps(ctx, p.options.Cluster.Conn.Any, names)
 	if err != nil {
-		p.warn("Cannot check the margins and offsets of the topics that an earlier run has restored: %v", err)
+		p.Warn("Cannot check the margins and offsets of the topics that an earlier run has restored: %v", err)
 		return nil
 	}
 	takesMargin := p.takesMargin()
@@ -42,7 +42,7 @@ func (p *Plan) reviewFinished(ctx context.Context) error {
 		}
 	}
 	if len(withoutMargin) > 0 {
-		p.problem("An earlier run has restored these topics without a sufficient offset margin, which cannot be added: %s. "+
+		p.Problem("An earlier run has restored these topics without a sufficient offset margin, which cannot be added: %s. "+
 			"If they have no new records that you need, delete them and restore again. Otherwise set the offsets that readers have stored back to the end of the restored records.", listNames(withoutMargin))
 	}
 	return nil
@@ -64,7 +64,7 @@ func (p *Plan) reviewConfigs(ctx context.Context) {
 	}
 	configs, err := p.options.Cluster.Configs(ctx, client.TopicConfigs, names)
 	if err != nil {
-		p.warn("Cannot check the configurations of the topics that an earlier run has created: %v", err)
+		p.Warn("Cannot check the configurations of the topics that an earlier run has created: %v", err)
 	}
 	for _, key := range sorting.Keys(p.options.Configs) {
 		lacking := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
@@ -73,7 +73,7 @@ func (p *Plan) reviewConfigs(ctx context.Context) {
 			return !described || (own && value == p.options.Configs[key])
 		})
 		if len(lacking) > 0 {
-			p.lose("--config %s is not applied to these topics, because an earlier run has created them: %s. Set it with barnabas configs --alter.", key, listNames(lacking))
+			p.Lose("--config %s is not applied to these topics, because an earlier run has created them: %s. Set it with barnabas configs --alter.", key, listNames(lacking))
 		}
 	}
 }

@@ -13,18 +13,18 @@ import (
 const maxListed = 10
 
 // describeGaps says what the unused offsets at the ends of the logs, or their absence, mean for readers.
-func (p *Plan) describeGaps() {
-	topics := slices.DeleteFunc(slices.Clone(p.Topics), func(t *Topic) bool { return !t.pending() })
-	p.describeMargins(topics)
+func (r *review) describeGaps() {
+	topics := slices.DeleteFunc(slices.Clone(r.Topics), func(t *Topic) bool { return !t.pending() })
+	r.describeMargins(topics)
 	topics = slices.DeleteFunc(topics, func(t *Topic) bool { return t.method != byImport })
-	p.describeLag(topics)
-	p.describeWriters(topics)
+	r.describeLag(topics)
+	r.describeWriters(topics)
 }
 
-func (p *Plan) describeMargins(topics []*Topic) {
+func (r *review) describeMargins(topics []*Topic) {
 	var with, capped, without []string
 	eligible := map[*Topic]bool{}
-	for _, t := range p.topicsWithMargin() {
+	for _, t := range r.topicsWithMargin() {
 		eligible[t] = true
 	}
 	for _, t := range topics {
@@ -34,34 +34,34 @@ func (p *Plan) describeMargins(topics []*Topic) {
 		case eligible[t] || t.Kind == state.Tiered:
 			without = append(without, t.Name)
 		}
-		if t.Margin == maxEstimatedMargin && p.options.OffsetMargin != nil && *p.options.OffsetMargin == EstimatedMargin {
+		if t.Margin == maxEstimatedMargin && r.options.OffsetMargin != nil && *r.options.OffsetMargin == EstimatedMargin {
 			capped = append(capped, t.Name)
 		}
 	}
 	if len(with) > 0 {
-		p.note("New records begin above an offset margin, because the backup has not seen the last offsets that were issued. " +
+		r.note("New records begin above an offset margin, because the backup has not seen the last offsets that were issued. " +
 			"A reader that stores its own offsets continues with the first new record, unless it has got further than the margin. " +
 			"A program that loads a topic until it gets the record just below the end offset waits for that new record.")
 	}
 	if len(capped) > 0 {
-		p.warn("The offset margin of these topics is the largest that is estimated, and may be too small: %s. --offset-margin sets a larger one.", listNames(capped))
+		r.Warn("The offset margin of these topics is the largest that is estimated, and may be too small: %s. --offset-margin sets a larger one.", listNames(capped))
 	}
-	declined := p.options.OffsetMargin != nil && *p.options.OffsetMargin == 0
-	if len(without) > 0 && !declined && !p.isRenamed() {
-		p.warn("Offsets that were issued after the backup's last round are issued again in these topics: %s. "+
-			"A reader that has stored such an offset outside Kafka, as Flink, Spark and the S3 and Elasticsearch sinks do, then skips new records or fails.%s", listNames(without), p.marginAdvice())
+	declined := r.options.OffsetMargin != nil && *r.options.OffsetMargin == 0
+	if len(without) > 0 && !declined && !r.isRenamed() {
+		r.Warn("Offsets that were issued after the backup's last round are issued again in these topics: %s. "+
+			"A reader that has stored such an offset outside Kafka, as Flink, Spark and the S3 and Elasticsearch sinks do, then skips new records or fails.%s", listNames(without), r.marginAdvice())
 	}
-	if p.NewOffsets && p.options.OffsetMargin != nil && !declined {
-		p.warn("--offset-margin has no effect, because the records get new offsets.")
+	if r.NewOffsets && r.options.OffsetMargin != nil && !declined {
+		r.Warn("--offset-margin has no effect, because the records get new offsets.")
 	}
 }
 
 // marginAdvice says how to get a margin, if there is a way.
-func (p *Plan) marginAdvice() string {
+func (r *review) marginAdvice() string {
 	switch {
-	case p.NewOffsets || p.options.OffsetMargin != nil:
+	case r.NewOffsets || r.options.OffsetMargin != nil:
 		return " Set it back to the restored end."
-	case !p.point.isOfContinuousBackup():
+	case !r.point.IsOfContinuousBackup():
 		return " Set it back to the restored end, or give --offset-margin a number, which applies to the topics that are not tiered."
 	}
 	return " If you have such a reader, restore with --offset-margin auto. --offset-margin 0 turns this warning off."
@@ -69,17 +69,17 @@ func (p *Plan) marginAdvice() string {
 
 // describeWriters adds a note if topics are set back to an older point in their own cluster. An application that
 // wrote the removed records keeps its offsets in its input topics, so it will not write those records again.
-func (p *Plan) describeWriters(topics []*Topic) {
-	goesBack := slices.ContainsFunc(topics, func(t *Topic) bool { return t.lastPoint > p.Generation })
-	replacesOriginals := p.inPlace && len(p.options.Topics) > 0 && !p.isRenamed()
+func (r *review) describeWriters(topics []*Topic) {
+	goesBack := slices.ContainsFunc(topics, func(t *Topic) bool { return t.lastPoint > r.Generation })
+	replacesOriginals := r.inPlace && len(r.options.Topics) > 0 && !r.isRenamed()
 	if goesBack && replacesOriginals {
-		p.note("An application that writes these topics keeps its offsets in other topics, so it does not write the removed records again. "+
-			"If it should, stop it, and use --group with its name and --generation %d.", p.Generation)
+		r.note("An application that writes these topics keeps its offsets in other topics, so it does not write the removed records again. "+
+			"If it should, stop it, and use --group with its name and --generation %d.", r.Generation)
 	}
 }
 
 // describeLag names the groups that have records to read before a gap at the end of a log.
-func (p *Plan) describeLag(topics []*Topic) {
+func (r *review) describeLag(topics []*Topic) {
 	behind := map[string]bool{}
 	var largest kafka.Offset
 	add := func(t *Topic, group string, partition int32, offset int64) {
@@ -101,7 +101,7 @@ func (p *Plan) describeLag(topics []*Topic) {
 		}
 	}
 	if len(behind) > 0 {
-		p.note("Up to %d unused offsets follow the restored records of a partition. Monitors that subtract offsets count them as lag of the groups that are behind, "+
+		r.note("Up to %d unused offsets follow the restored records of a partition. Monitors that subtract offsets count them as lag of the groups that are behind, "+
 			"at the latest until those have read a new record: %s.", largest, listNames(sorting.Keys(behind)))
 	}
 }

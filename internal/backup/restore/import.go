@@ -17,7 +17,7 @@ func (e *execution) createForImport(ctx context.Context, t *Topic) error {
 	if t.createdEarlier {
 		return nil
 	}
-	id, err := e.plannedOrigin(t).newID()
+	id, err := e.plannedOrigin(t).NewID()
 	if err != nil {
 		return err
 	}
@@ -128,10 +128,4 @@ func (e *execution) restoreLogStarts(ctx context.Context, topics []*Topic) error
 		return fmt.Errorf("set the log starts: %w", err)
 	}
 	return nil
-}
-
-// release opens a topic to its clients.
-func (e *execution) release(ctx context.Context, t *Topic) error {
-	e.options.Progress("opening %s", t.Name)
-	return e.resetKeys(ctx, t, append([]string{importer.TopicKey}, e.options.Rules.holdKeys...)...)
 }

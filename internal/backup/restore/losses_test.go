@@ -3,12 +3,14 @@ package restore
 import (
 	"testing"
 
+	"barnabas/internal/backup/restore/archive"
+	"barnabas/internal/backup/restore/restoretest"
 	"barnabas/internal/backup/state"
 )
 
 func TestWhatATopicLacksIsALoss(t *testing.T) {
 	behind := func(p *Plan, _ *Topic) {
-		changePartition(p.point.State, ordersID, func(saved *state.Partition) { saved.Wanted = 103 })
+		restoretest.ChangePartition(p.point.State, restoretest.OrdersID, func(saved *state.Partition) { saved.Wanted = 103 })
 	}
 	as := func(kind state.Kind, change func(*Plan, *Topic)) func(*Plan, *Topic) {
 		return func(p *Plan, orders *Topic) {
@@ -27,7 +29,7 @@ func TestWhatATopicLacksIsALoss(t *testing.T) {
 		"unprotected":                  {change: as(state.Unprotected, behind), want: []string{"loss: restored empty, and lacks 3 offsets"}},
 		"unprotected, of unknown size": {change: as(state.Unprotected, unknown), want: []string{"loss: restored empty, because"}},
 		"unprotected, with a first partition of unknown size": {want: []string{"loss: restored empty, because"}, change: as(state.Unprotected, func(p *Plan, orders *Topic) {
-			p.point.Partitions = map[state.PartitionID]state.Partition{{Topic: ordersID, Partition: 1}: {}}
+			p.point.Partitions = map[state.PartitionID]state.Partition{{Topic: restoretest.OrdersID, Partition: 1}: {}}
 			orders.extents = append(orders.extents, orders.extents[0])
 		})},
 		"tiered":                  {change: as(state.Tiered, unchanged)},
@@ -52,23 +54,23 @@ func TestWhatATopicLacksIsALoss(t *testing.T) {
 }
 
 func TestThePlanSaysUpToWhenItsPointIsComplete(t *testing.T) {
-	b := newBackup(t)
-	b.create("orders")
-	b.commit(0, "the ACLs")
-	b.commit(10)
-	b.commit(20)
-	b.commit(30, "the ACLs")
-	b.commit(10_000, "the quotas")
-	b.commit(10_010)
+	b := restoretest.NewBackup(t)
+	b.Create("orders")
+	b.Commit(0, "the ACLs")
+	b.Commit(10)
+	b.Commit(20)
+	b.Commit(30, "the ACLs")
+	b.Commit(10_000, "the quotas")
+	b.Commit(10_010)
 	for number, want := range map[int64][]string{
 		1: {"loss: Restore point 1 lacks the ACLs", "note: no complete one before it"},
-		3: {"note: complete up to " + formatTime(second(20))},
-		4: {"loss: Restore point 4 lacks the ACLs", "note: complete only up to " + formatTime(second(20))},
-		5: {"loss: Restore point 5 lacks the quotas", "note: complete only up to " + formatTime(second(20))},
+		3: {"note: complete up to " + archive.FormatTime(restoretest.Second(20))},
+		4: {"loss: Restore point 4 lacks the ACLs", "note: complete only up to " + archive.FormatTime(restoretest.Second(20))},
+		5: {"loss: Restore point 5 lacks the quotas", "note: complete only up to " + archive.FormatTime(restoretest.Second(20))},
 	} {
-		p := choose(t, b.newPlan(Options{Generation: number}))
-		check(t, p.describePoint(t.Context()))
-		wantReport(t, p.findings, p.Notes, want...)
+		p := choose(t, newPlan(b, Options{Generation: number}))
+		check(t, p.review().describePoint(t.Context()))
+		restoretest.WantReport(t, p.Findings, p.Notes, want...)
 	}
 }
 
@@ -76,16 +78,16 @@ func TestThePlanNamesWhatThePointLeavesOut(t *testing.T) {
 	const complete = "note: complete up to"
 	mayRepeat := func(p *Plan, _ *Topic) {
 		p.point.Cluster.MayRepeat = true
-		p.positions = positionsByTopic{ordersID: nil}
+		p.positions = positionsByTopic{restoretest.OrdersID: nil}
 	}
 	skipped := func(p *Plan, _ *Topic) { p.point.Cluster.Skipped = []string{"clicks"} }
 	open := func(parts ...state.Transaction) func(*Plan, *Topic) {
 		return func(p *Plan, _ *Topic) {
-			changePartition(p.point.State, ordersID, func(saved *state.Partition) { saved.Transactions = parts })
+			restoretest.ChangePartition(p.point.State, restoretest.OrdersID, func(saved *state.Partition) { saved.Transactions = parts })
 		}
 	}
-	testReports(t, func(t *testing.T, p *Plan, _ *Topic) { check(t, p.describePoint(t.Context())) }, map[string]planCase{
-		"nothing":                       {change: func(p *Plan, _ *Topic) { p.positions = positionsByTopic{ordersID: nil} }, want: []string{complete}},
+	testReports(t, func(t *testing.T, p *Plan, _ *Topic) { check(t, p.review().describePoint(t.Context())) }, map[string]planCase{
+		"nothing":                       {change: func(p *Plan, _ *Topic) { p.positions = positionsByTopic{restoretest.OrdersID: nil} }, want: []string{complete}},
 		"no backup":                     {change: func(p *Plan, _ *Topic) { p.Generation = 0 }, want: []string{"warning: No backup is used"}},
 		"topics that groups read":       {change: skipped, want: []string{complete, "note: does not include: clicks"}},
 		"the same, with --topic":        {change: both(skipped, onlyOrders), want: []string{complete}},
@@ -95,20 +97,20 @@ func TestThePlanNamesWhatThePointLeavesOut(t *testing.T) {
 		"the offsets":                   {change: produced, want: []string{"warning: Records get new offsets", complete}},
 		"the same, when it is finished": {change: both(produced, finished), want: []string{complete}},
 		"an included transaction":       {change: open(state.Transaction{Included: true}), want: []string{complete}},
-		"open transactions": {change: open(state.Transaction{Producer: 1, Since: second(40)}, state.Transaction{Producer: 2}, state.Transaction{Producer: 3, Since: second(70)}),
+		"open transactions": {change: open(state.Transaction{Producer: 1, Since: restoretest.Second(40)}, state.Transaction{Producer: 2}, state.Transaction{Producer: 3, Since: restoretest.Second(70)}),
 			want: []string{complete, "note: (3) are left out. The oldest had been open for about 1m0s"}},
 		"offsets that were never copied": {want: []string{"warning: had 7 older offsets", complete},
-			change: func(p *Plan, _ *Topic) { p.point.Lost[ordersAtPoint] = []state.LostRange{{Offsets: 7}} }},
+			change: func(p *Plan, _ *Topic) { p.point.Lost[restoretest.OrdersAtPoint] = []state.LostRange{{Offsets: 7}} }},
 	})
 }
 
 func TestTransactionsThatThePointMayHaveInPartAreALoss(t *testing.T) {
-	b := newBackup(t)
-	orders := b.create("orders")
+	b := restoretest.NewBackup(t)
+	orders := b.Create("orders")
 	commit := func(n int, undecided *state.Undecided, lacks ...string) {
-		b.write(orders, n-1)
+		b.Write(orders, n-1)
 		b.Cluster.Undecided = undecided
-		b.commit(n, lacks...)
+		b.Commit(n, lacks...)
 	}
 	inOrders := &state.Undecided{Topics: []string{"orders"}, Groups: []string{"billing"}}
 	commit(10, inOrders)
@@ -127,9 +129,9 @@ func TestTransactionsThatThePointMayHaveInPartAreALoss(t *testing.T) {
 		"in the first point":   {options: Options{Generation: 1}, want: []string{"loss: could not match their parts: orders."}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := choose(t, b.newPlan(c.options))
-			check(t, p.describeUndecided(t.Context()))
-			wantReport(t, p.findings, p.Notes, c.want...)
+			p := choose(t, newPlan(b, c.options))
+			check(t, p.review().describeUndecided(t.Context()))
+			restoretest.WantReport(t, p.Findings, p.Notes, c.want...)
 		})
 	}
 }
@@ -149,8 +151,8 @@ func TestAPointOf04ShowsOffsetsThatATransactionOfVersion1HasLeftOut(t *testing.T
 		p, _ := newOrdersPlan()
 		p.point.Cluster.Undecided = nil
 		p.point.Lacks = c.lacks
-		changePartition(p.point.State, ordersID, func(saved *state.Partition) { saved.Transactions = []state.Transaction{c.part} })
-		if got := p.undecidedTopics(p.point); len(got) != c.want {
+		restoretest.ChangePartition(p.point.State, restoretest.OrdersID, func(saved *state.Partition) { saved.Transactions = []state.Transaction{c.part} })
+		if got := p.review().undecidedTopics(p.point); len(got) != c.want {
 			t.Errorf("%s: %q", name, got)
 		}
 	}

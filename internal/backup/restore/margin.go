@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"barnabas/internal/backup/importer"
+	"barnabas/internal/backup/restore/archive"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -21,35 +22,35 @@ const EstimatedMargin int64 = -1
 //
 // There is no margin unless the user asks for one, because no gap at the end of a log suits every reader. A
 // program that loads a topic until it gets the record just below the end offset would wait for a new record.
-func (p *Plan) planMargins(ctx context.Context) error {
-	if p.NewOffsets {
+func (r *resolution) planMargins(ctx context.Context) error {
+	if r.NewOffsets {
 		return nil
 	}
-	topics := p.topicsWithMargin()
-	margins, err := p.chooseMargins(ctx, topics)
+	topics := r.topicsWithMargin()
+	margins, err := r.chooseMargins(ctx, topics)
 	if err != nil {
-		return sourceError(err)
+		return archive.SourceError(err)
 	}
-	ends, err := p.endsOfEarlierRun(ctx, topics)
+	ends, err := r.endsOfEarlierRun(ctx, topics)
 	if err != nil {
 		return fmt.Errorf("read the log ends of the topics that an earlier run has begun: %w", err)
 	}
 	for _, t := range topics {
-		p.setMargins(t, margins[t], ends)
+		r.setMargins(t, margins[t], ends)
 	}
 	return nil
 }
 
 // topicsWithMargin returns the topics that take a margin, and are still to be imported.
-func (p *Plan) topicsWithMargin() []*Topic {
-	takesMargin := p.takesMargin()
-	return slices.DeleteFunc(slices.Clone(p.Topics), func(t *Topic) bool { return !takesMargin(t) || p.earlier[t.Name].finished })
+func (r *resolution) topicsWithMargin() []*Topic {
+	takesMargin := r.takesMargin()
+	return slices.DeleteFunc(slices.Clone(r.Topics), func(t *Topic) bool { return !takesMargin(t) || r.earlier[t.Name].finished })
 }
 
 // takesMargin returns a function that reports whether a topic can have a margin, and would be helped by one.
-func (p *Plan) takesMargin() func(*Topic) bool {
+func (r *resolution) takesMargin() func(*Topic) bool {
 	groups := map[string]bool{}
-	for key := range UserPositions(p.point.Point) {
+	for key := range archive.UserPositions(r.point.Point) {
 		groups[key.Group] = true
 	}
 	return func(t *Topic) bool {
@@ -65,7 +66,7 @@ func (p *Plan) takesMargin() func(*Topic) bool {
 // only positions are the group's committed offsets, which are restored with it.
 func belongsToStreams(topic string, groups map[string]bool) bool {
 	for i := range len(topic) {
-		if groups[topic[:i]] && isStreamsTopic(topic[:i], topic) {
+		if groups[topic[:i]] && archive.IsStreamsTopic(topic[:i], topic) {
 			return true
 		}
 	}
@@ -73,8 +74,8 @@ func belongsToStreams(topic string, groups map[string]bool) bool {
 }
 
 // chooseMargins returns the margin of each topic that gets one.
-func (p *Plan) chooseMargins(ctx context.Context, topics []*Topic) (map[*Topic]kafka.Offset, error) {
-	given := p.options.OffsetMargin
+func (r *resolution) chooseMargins(ctx context.Context, topics []*Topic) (map[*Topic]kafka.Offset, error) {
+	given := r.options.OffsetMargin
 	switch {
 	case given == nil || len(topics) == 0:
 		return nil, nil
@@ -84,27 +85,27 @@ func (p *Plan) chooseMargins(ctx context.Context, topics []*Topic) (map[*Topic]k
 			margins[t] = kafka.Offset(*given)
 		}
 		return margins, nil
-	case !p.point.isOfContinuousBackup():
-		p.problem("--offset-margin auto needs a point of barnabas backup, because those of cluster backup show no rate. Give a number of offsets.")
+	case !r.point.IsOfContinuousBackup():
+		r.Problem("--offset-margin auto needs a point of barnabas backup, because those of cluster backup show no rate. Give a number of offsets.")
 		return nil, nil
 	}
-	return p.estimateMargins(ctx, topics)
+	return r.estimateMargins(ctx, topics)
 }
 
 // isRenamed reports whether the restore makes a copy under another name, of which nobody has stored offsets.
-func (p *Plan) isRenamed() bool {
-	return slices.ContainsFunc(p.Topics, func(t *Topic) bool { return t.Name != t.Source })
+func (r *resolution) isRenamed() bool {
+	return slices.ContainsFunc(r.Topics, func(t *Topic) bool { return t.Name != t.Source })
 }
 
 // endsOfEarlierRun returns the log ends of those topics that an interrupted run of this restore has created.
-func (p *Plan) endsOfEarlierRun(ctx context.Context, topics []*Topic) (map[kafka.TopicPartition]kafka.Offset, error) {
+func (r *resolution) endsOfEarlierRun(ctx context.Context, topics []*Topic) (map[kafka.TopicPartition]kafka.Offset, error) {
 	begun := slices.DeleteFunc(slices.Clone(topics), func(t *Topic) bool {
-		return p.earlier[t.Name] != earlierRun{origin: p.plannedOrigin(t), method: byImport}
+		return r.earlier[t.Name] != earlierRun{Origin: r.plannedOrigin(t), method: byImport}
 	})
-	if len(begun) == 0 || p.options.Rules.ignoresLogEnds {
+	if len(begun) == 0 || r.options.Rules.ignoresLogEnds {
 		return nil, nil
 	}
-	target, err := importer.Open(ctx, p.options.Cluster, targetPartitions(begun))
+	target, err := importer.Open(ctx, r.options.Cluster, targetPartitions(begun))
 	if err != nil {
 		return nil, err
 	}
@@ -117,10 +118,10 @@ func (p *Plan) endsOfEarlierRun(ctx context.Context, topics []*Topic) (map[kafka
 // An estimated margin grows with the age of the point, so a second run computes a larger one than the first. A
 // partition that the first run has already ended with a gap keeps that end nevertheless. Groups may have been
 // placed there, and kafka-go cannot read a log in which a second gap follows the first.
-func (p *Plan) setMargins(t *Topic, margin kafka.Offset, ends map[kafka.TopicPartition]kafka.Offset) {
+func (r *resolution) setMargins(t *Topic, margin kafka.Offset, ends map[kafka.TopicPartition]kafka.Offset) {
 	t.margins = map[int32]kafka.Offset{}
 	for number := range int32(t.Partitions) {
-		saved := p.point.Partitions[t.partitionID(number)]
+		saved := r.point.Partitions[t.partitionID(number)]
 		end := ends[kafka.TopicPartition{Topic: t.Name, Partition: number}]
 		t.margins[number] = margin
 		if endsWithGap := end > max(saved.Start, saved.End); endsWithGap && end >= t.issued[number] {

@@ -5,6 +5,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/backup/progress"
+	"barnabas/internal/backup/restore/restoretest"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/offsetgap"
@@ -23,7 +24,7 @@ func TestWhichTopicsGetAMargin(t *testing.T) {
 	}{
 		"an imported topic":           {change: unchanged, want: 1},
 		"with new offsets":            {change: produced},
-		"finished":                    {change: func(p *Plan, _ *Topic) { p.earlier["orders"] = finishedFrom(5, ordersID) }},
+		"finished":                    {change: func(p *Plan, _ *Topic) { p.earlier["orders"] = finishedFrom(5, restoretest.OrdersID) }},
 		"a registry's":                {change: func(_ *Plan, orders *Topic) { orders.saved.Role = state.Schemas }},
 		"a changelog":                 {change: named("app-counts-changelog")},
 		"an application's output":     {change: named("app-counts"), want: 1},
@@ -73,19 +74,21 @@ func TestAFinishedTopicHasItsMarginOnlyAboveTheIssuedOffsets(t *testing.T) {
 }
 
 func TestAnEstimatedMarginFollowsTheRateUntilTheTopicWasDeleted(t *testing.T) {
-	b := newBackup(t)
-	orders := b.create("orders")
-	b.commit(0)
-	issue := func(id state.ID) { changePartition(b.State, id, func(p *state.Partition) { p.Issued += 6000 }) }
-	issue(orders)
-	issue(b.createWithID("copy", restoredID(t, 1, orders)))
-	issue(b.create("new"))
-	b.commit(60)
-	for id := range b.Clone().Topics {
-		b.delete(id, 160)
+	b := restoretest.NewBackup(t)
+	orders := b.Create("orders")
+	b.Commit(0)
+	issue := func(id state.ID) {
+		restoretest.ChangePartition(b.State, id, func(p *state.Partition) { p.Issued += 6000 })
 	}
-	b.commit(160)
-	p := choose(t, b.newPlan(Options{Generation: 2, OffsetMargin: new(EstimatedMargin)}))
+	issue(orders)
+	issue(b.CreateWithID("copy", restoretest.RestoredID(t, 1, orders)))
+	issue(b.Create("new"))
+	b.Commit(60)
+	for id := range b.Clone().Topics {
+		b.Delete(id, 160)
+	}
+	b.Commit(160)
+	p := choose(t, newPlan(b, Options{Generation: 2, OffsetMargin: new(EstimatedMargin)}))
 	margins, err := p.chooseMargins(t.Context(), p.Topics)
 	check(t, err)
 	for i, want := range []kafka.Offset{marginStep, 100_000, 100_000} {
@@ -104,7 +107,7 @@ func TestThePlanSaysWhatAMarginOrItsAbsenceMeans(t *testing.T) {
 		}
 	}
 	newOffsets := both(produced, func(p *Plan, _ *Topic) { p.NewOffsets = true })
-	testReports(t, func(_ *testing.T, p *Plan, _ *Topic) { p.describeMargins(p.Topics) }, map[string]planCase{
+	testReports(t, func(_ *testing.T, p *Plan, _ *Topic) { p.review().describeMargins(p.Topics) }, map[string]planCase{
 		"none":                  {change: unchanged, want: []string{"warning: restore with --offset-margin auto"}},
 		"declined":              {change: given(0, 0)},
 		"a copy":                {change: renamed},
@@ -126,11 +129,11 @@ func TestThePlanSaysWhatAMarginOrItsAbsenceMeans(t *testing.T) {
 func TestThePlanNamesTheGroupsThatWillShowAGapAsLag(t *testing.T) {
 	at := func(offset int64, end kafka.Offset) func(*Plan, *Topic) {
 		return func(_ *Plan, orders *Topic) {
-			orders.offsets = map[string]client.Offsets{"billing": {ordersInTarget: client.At(offset)}}
+			orders.offsets = map[string]client.Offsets{"billing": {restoretest.OrdersInTarget: client.At(offset)}}
 			orders.extents = []progress.Extent{{RecordsEnd: 100, End: end}}
 		}
 	}
-	testReports(t, func(_ *testing.T, p *Plan, _ *Topic) { p.describeLag(p.Topics) }, map[string]planCase{
+	testReports(t, func(_ *testing.T, p *Plan, _ *Topic) { p.review().describeLag(p.Topics) }, map[string]planCase{
 		"before a gap":  {change: at(99, 120), want: []string{"note: Up to 20 unused offsets"}},
 		"after it":      {change: at(120, 120)},
 		"without a gap": {change: at(99, 100)},
@@ -142,7 +145,7 @@ func TestThePlanSaysThatApplicationsDoNotWriteRemovedRecordsAgain(t *testing.T) 
 		p.inPlace = true
 		orders.lastPoint = p.Generation + 1
 	})
-	testReports(t, func(_ *testing.T, p *Plan, _ *Topic) { p.describeWriters(p.Topics) }, map[string]planCase{
+	testReports(t, func(_ *testing.T, p *Plan, _ *Topic) { p.review().describeWriters(p.Topics) }, map[string]planCase{
 		"a topic that is set back": {change: setBack, want: []string{"note: does not write the removed records again"}},
 		"from its last point":      {change: both(setBack, func(_ *Plan, orders *Topic) { orders.lastPoint = 0 })},
 		"in another cluster":       {change: both(setBack, func(p *Plan, _ *Topic) { p.inPlace = false })},

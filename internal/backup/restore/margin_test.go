@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"barnabas/internal/backup/restore/restoretest"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -30,6 +31,6 @@ func TestThereIsNoMarginUnlessTheUserAsksForOne(t *testing.T) {
 	if margins, err := p.chooseMargins(t.Context(), p.Topics); err != nil || len(margins) > 0 {
 		t.Errorf("the margins are %v: %v", margins, err)
 	}
-	p.describeGaps()
-	wantReport(t, p.findings, p.Notes, "warning: issued again in these topics: orders.")
+	p.review().describeGaps()
+	restoretest.WantReport(t, p.Findings, p.Notes, "warning: issued again in these topics: orders.")
 }

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"barnabas/client"
-	"barnabas/internal/backup/progress"
+	"barnabas/internal/backup/restore/archive"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/workers"
@@ -30,7 +30,7 @@ type positionsByTopic map[state.ID]map[groupKey]map[int32]state.Position
 
 func positionsOf(point state.Point) positionsByTopic {
 	all := positionsByTopic{}
-	for key, position := range UserPositions(point) {
+	for key, position := range archive.UserPositions(point) {
 		r := groupKey{group: key.Group, share: key.Share}
 		if all[key.Topic] == nil {
 			all[key.Topic] = map[groupKey]map[int32]state.Position{}
@@ -72,17 +72,17 @@ func (p *Plan) planOffsets(t *Topic) {
 			if p.options.Rules.drainedShares[state.PositionKey{Group: r.group, Topic: t.id, Partition: int32(number), Share: r.share}] {
 				position.Offset = extent.RecordsEnd
 			}
-			position.Offset = translate(extent, position.Offset)
+			position.Offset = extent.Translate(position.Offset)
 			t.addPosition(r, int32(number), position)
 		}
 		if unknown > 0 && r.share {
-			t.warn("Share group %s had no start offset for %d of the partitions of topic %s, and gets all their restored records.", r.group, unknown, t.Source)
+			t.Warn("Share group %s had no start offset for %d of the partitions of topic %s, and gets all their restored records.", r.group, unknown, t.Source)
 		} else if unknown > 0 {
-			t.warn("Group %s had no offset for %d of the partitions of topic %s, and gets all their restored records.", r.group, unknown, t.Source)
+			t.Warn("Group %s had no offset for %d of the partitions of topic %s, and gets all their restored records.", r.group, unknown, t.Source)
 		}
 	}
 	if len(ahead) > 0 {
-		t.warn("These groups had read records of topic %s that are not restored, and continue at its end: %s.", t.Source, strings.Join(slices.Compact(ahead), ", "))
+		t.Warn("These groups had read records of topic %s that are not restored, and continue at its end: %s.", t.Source, strings.Join(slices.Compact(ahead), ", "))
 	}
 }
 
@@ -136,39 +136,26 @@ func (p *Plan) checkMembers(ctx context.Context, groups, shareGroups map[string]
 	}
 	listed, err := p.options.Cluster.Admin.ListGroups(ctx, client.GroupFilter{})
 	if err != nil {
-		p.warn("Cannot check whether the target's groups have members: %v", err)
+		p.Warn("Cannot check whether the target's groups have members: %v", err)
 	}
 	sorting.SortFunc(listed, func(a, b client.GroupListing) int { return strings.Compare(a.GroupID, b.GroupID) })
 	for _, g := range listed {
 		switch {
 		case !groups[g.GroupID] || g.State == "Dead":
 		case shareGroups[g.GroupID] != (g.Type == "Share"):
-			p.warn("Group %s has another type in the target (%s), so it cannot be given offsets. Delete it first, or use --skip-offsets.", g.GroupID, g.Type)
+			p.Warn("Group %s has another type in the target (%s), so it cannot be given offsets. Delete it first, or use --skip-offsets.", g.GroupID, g.Type)
 		case g.State == "Empty":
 		case p.inPlace && p.Topics[0].Name != p.Topics[0].Source:
-			p.warn("Group %s has members, so it gets no offsets in topic %s, and would start there at its auto.offset.reset position. "+
+			p.Warn("Group %s has members, so it gets no offsets in topic %s, and would start there at its auto.offset.reset position. "+
 				"Before you point it at that topic, stop it and run this restore again.", g.GroupID, p.Topics[0].Name)
 			delete(p.Topics[0].offsets, g.GroupID)
 			delete(p.Topics[0].shareOffsets, g.GroupID)
 			delete(groups, g.GroupID)
 		default:
-			p.warn("Group %s has members in the target, so it cannot be given offsets, and the restore will fail after writing the records. "+
+			p.Warn("Group %s has members in the target, so it cannot be given offsets, and the restore will fail after writing the records. "+
 				"Stop them before that, or then and restore again. With --skip-offsets they start at their auto.offset.reset position.", g.GroupID)
 		}
 	}
-}
-
-// translate returns the offset of the first restored record that a group has not read. A group that has read them
-// all gets the offset at which new records begin, above any margin.
-func translate(extent progress.Extent, committed kafka.Offset) kafka.Offset {
-	if extent.Diverged >= 0 {
-		committed = min(committed, extent.Diverged)
-	}
-	committed = max(committed, extent.LogStart)
-	if committed >= extent.RecordsEnd {
-		return extent.End
-	}
-	return committed
 }
 
 // moveFinishedReaders moves a group to the end of the margin if it has only markers and aborted records left to

@@ -3,29 +3,27 @@ package restore
 import (
 	"testing"
 
-	"barnabas/client"
 	"barnabas/internal/backup/progress"
+	"barnabas/internal/backup/restore/restoretest"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/protocol/kafka"
 )
 
-var ordersInTarget = client.TopicPartition{Topic: "orders"}
-
 // position returns the offset that the group billing gets in the first partition, or -1.
 func (t *Topic) position() int64 {
-	if start, found := t.shareOffsets["billing"][ordersInTarget]; found {
+	if start, found := t.shareOffsets["billing"][restoretest.OrdersInTarget]; found {
 		return start
 	}
-	if committed, found := t.offsets["billing"][ordersInTarget]; found {
+	if committed, found := t.offsets["billing"][restoretest.OrdersInTarget]; found {
 		return committed.Offset
 	}
 	return -1
 }
 
 func TestARestoredGroupSkipsNoRestoredRecord(t *testing.T) {
-	key := state.PositionKey{Group: "billing", Topic: ordersID}
-	shareKey := state.PositionKey{Group: "billing", Topic: ordersID, Share: true}
-	elsewhere := state.PositionKey{Group: "billing", Topic: ordersID, Partition: 1}
+	key := state.PositionKey{Group: "billing", Topic: restoretest.OrdersID}
+	shareKey := state.PositionKey{Group: "billing", Topic: restoretest.OrdersID, Share: true}
+	elsewhere := state.PositionKey{Group: "billing", Topic: restoretest.OrdersID, Partition: 1}
 	empty := func(_ *Plan, orders *Topic) { orders.extents[0].LogStart = 100 }
 	for name, c := range map[string]struct {
 		key    state.PositionKey
@@ -59,13 +57,13 @@ func TestARestoredGroupSkipsNoRestoredRecord(t *testing.T) {
 			if got := orders.position(); got != c.want || (len(orders.shareOffsets) > 0) != c.key.Share {
 				t.Errorf("the group gets %d, want %d", got, c.want)
 			}
-			wantReport(t, orders.findings, nil, c.report...)
+			restoretest.WantReport(t, orders.Findings, nil, c.report...)
 		})
 	}
 }
 
 func TestOnlyAGroupThatHasReadAllRecordsMovesPastTheMargin(t *testing.T) {
-	lastRecord := map[state.PartitionID]kafka.Offset{ordersAtPoint: 99}
+	lastRecord := map[state.PartitionID]kafka.Offset{restoretest.OrdersAtPoint: 99}
 	for name, c := range map[string]struct {
 		lastEnds             map[state.PartitionID]kafka.Offset
 		margin, offset, want int64

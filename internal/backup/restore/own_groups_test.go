@@ -5,15 +5,16 @@ import (
 	"testing"
 
 	"barnabas/internal/backup/progress"
+	"barnabas/internal/backup/restore/archive"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/protocol/kafka"
 )
 
 func TestTheOwnGroupsOfARestoreAreNotRestored(t *testing.T) {
 	id := state.ID{1}
-	saved := noPoint()
+	saved := archive.NoPoint()
 	saved.Topics[id] = state.Topic{Name: "orders", Partitions: 1}
-	for _, group := range []string{"billing", progressGroup, gapsGroup} {
+	for _, group := range []string{"billing", archive.ProgressGroup, archive.GapsGroup} {
 		saved.Positions[state.PositionKey{Group: group, Topic: id}] = state.Position{Offset: 3}
 	}
 
@@ -22,11 +23,5 @@ func TestTheOwnGroupsOfARestoreAreNotRestored(t *testing.T) {
 	topicPlan.planOffsets(topic)
 	if got := topic.groups(); !slices.Equal(got, []string{"billing"}) {
 		t.Errorf("a restore of topics gives offsets to %q", got)
-	}
-
-	for _, group := range []string{progressGroup, gapsGroup} {
-		groupPlan := &GroupPlan{}
-		check(t, groupPlan.planGroup(t.Context(), &Group{ID: group}, saved))
-		wantText(t, groupPlan.Problems, "Group "+group+" holds the state of earlier restores")
 	}
 }

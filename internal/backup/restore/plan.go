@@ -3,25 +3,15 @@ package restore
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"barnabas/internal/backup/inspect"
-	"barnabas/internal/backup/progress"
-	"barnabas/internal/backup/state"
+	"barnabas/internal/backup/restore/archive"
+	"barnabas/internal/backup/restore/finding"
+	"barnabas/internal/backup/restore/tiered"
 	"barnabas/internal/remotelog/bucket"
-)
-
-// History chooses between the history that a backup describes and a different one in the store.
-type History string
-
-// The choices. Without one, such a conflict is a problem of the plan.
-const (
-	NewestHistory History = "newest"
-	BackupHistory History = "backup"
 )
 
 // NoGeneration as Options.Generation restores from the manifests alone.
@@ -40,7 +30,7 @@ type Options struct {
 	// Topics selects topics, and is empty for the whole cluster. As renames the only one.
 	Topics, Exclude []string
 	As              string
-	History         History
+	History         tiered.History
 	AllowGaps       bool
 	SkipACLs        bool
 	SkipOffsets     bool
@@ -59,8 +49,14 @@ type Options struct {
 	Progress func(format string, args ...any)
 }
 
-// Plan is what a restore will do.
+// Plan is what a restore will do: a resolved request, and the changes that it needs in the target.
 type Plan struct {
+	resolution
+	access access
+}
+
+// Summary is what a plan shows its user.
+type Summary struct {
 	// Generation is the number of the restore point, or zero if no backup is used.
 	Generation int64 `json:"generation"`
 	// Time and Ended are when its round began and ended. Options.At is compared with Ended.
@@ -84,62 +80,7 @@ type Plan struct {
 	Users []string `json:"scramUsers"`
 	// Notes describe the result, and need no decision.
 	Notes []string `json:"notes"`
-	findings
-
-	options Options
-	archive *archive
-	point   point
-	// cuts has the topics that get records of later points.
-	cuts map[state.ID]timeCut
-	// missingFromCuts counts, by topic, the offsets of an outage that are not restored and may be from before the
-	// requested time.
-	missingFromCuts map[state.ID]int64
-	// positions are those of the point.
-	positions positionsByTopic
-	brokers   inspect.Brokers
-	// defaults is the configuration that a new topic of the target inherits.
-	defaults map[string]string
-	existing map[string]inspect.Topic
-	// earlier has those of the existing topics that a restore has created.
-	earlier map[string]earlierRun
-	// segmentProgress is what earlier runs have written to the target's bucket, by topic.
-	segmentProgress map[string]progress.Topic
-	// inPlace is set if the point is of the target itself.
-	inPlace             bool
-	access              access
-	logsWithoutManifest logsWithoutManifest
-}
-
-// findings are what a plan tells its reader.
-type findings struct {
-	// Problems prevent the execution. Warnings do not.
-	Problems []string `json:"problems"`
-	Warnings []string `json:"warnings"`
-	// Losses are those of the warnings that name something which is not restored (invariant 9).
-	Losses []string `json:"losses"`
-}
-
-func (f *findings) problem(format string, args ...any) {
-	f.Problems = append(f.Problems, fmt.Sprintf(format, args...))
-}
-
-func (f *findings) warn(format string, args ...any) {
-	f.Warnings = append(f.Warnings, fmt.Sprintf(format, args...))
-}
-
-func (f *findings) lose(format string, args ...any) {
-	f.warn(format, args...)
-	f.Losses = append(f.Losses, fmt.Sprintf(format, args...))
-}
-
-func (f *findings) add(other findings) {
-	f.Problems = append(f.Problems, other.Problems...)
-	f.Warnings = append(f.Warnings, other.Warnings...)
-	f.Losses = append(f.Losses, other.Losses...)
-}
-
-func (p *Plan) note(format string, args ...any) {
-	p.Notes = append(p.Notes, fmt.Sprintf(format, args...))
+	finding.Findings
 }
 
 // topicsAtATime is how many topics are planned or restored at a time.
@@ -149,21 +90,18 @@ const topicsAtATime = 8
 func NewPlan(ctx context.Context, o Options) (*Plan, error) {
 	p := &Plan{options: o, Topics: []*Topic{}, Users: []string{}, Notes: []string{},
 		Problems: []string{}, Warnings: []string{}, Losses: []string{}}
-	o.Progress("checking the cluster and the stores")
-	steps := []func(context.Context) error{p.checkTarget, p.findEarlierRuns, p.findHeld, p.choosePoint, p.selectTopics, p.findIssued,
-		p.planMargins, p.planTopics, p.reviewFinished,
-		p.describePoint, p.describeUndecided, p.describeUnseenTime, p.planGroups, p.planAccess}
-	for _, step := range steps {
-		if err := step(ctx); err != nil {
-			return nil, err
-		}
+	r := p.review()
+	err := runSteps(ctx, p.resolve, p.planTopics, p.reviewFinished,
+		r.describePoint, r.describeUndecided, r.describeUnseenTime, p.planGroups, p.accessPlanner().planAccess)
+	if err != nil {
+		return nil, err
 	}
 	if o.Rules.sourceHasStopped {
 		return p, nil
 	}
-	p.describeGaps()
-	p.warnOfStreamsApplications()
-	p.warnOfConnectors()
+	r.describeGaps()
+	r.warnOfStreamsApplications()
+	r.warnOfConnectors()
 	return p, nil
 }
 
@@ -185,20 +123,22 @@ func (p *Plan) planTopics(ctx context.Context) error {
 		return err
 	}
 	if err := p.planCopiedRecords(ctx); err != nil {
-		return sourceError(err)
+		return archive.SourceError(err)
 	}
 	for _, t := range p.Topics {
 		p.planDamage(t)
-		p.add(t.findings)
+		p.Add(t.Findings)
 	}
 	p.describeInherited()
 	return nil
 }
 
-// sourceError marks a failure of the source.
-func sourceError(err error) error {
-	if err == nil || errors.Is(err, context.Canceled) {
-		return err
+// runSteps stops at the first step that fails.
+func runSteps(ctx context.Context, steps ...func(context.Context) error) error {
+	for _, step := range steps {
+		if err := step(ctx); err != nil {
+			return err
+		}
 	}
-	return fmt.Errorf("--from: %w", err)
+	return nil
 }

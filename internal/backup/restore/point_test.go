@@ -5,26 +5,14 @@ import (
 	"time"
 
 	"barnabas/internal/backup/inspect"
+	"barnabas/internal/backup/restore/archive"
+	"barnabas/internal/backup/restore/restoretest"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/protocol/kafka"
 )
 
-// threePoints returns a backup with points in the seconds 100, 110 and 120. Each adds a record to orders and users.
-func threePoints(t *testing.T) (b *backup, orders, users state.ID) {
-	b = newBackup(t)
-	orders = b.create("orders")
-	users = b.create("users")
-	b.Topics[state.ID{9}] = state.Topic{Name: kafka.ConsumerOffsetsTopic, Kind: state.Followed}
-	for _, n := range []int{100, 110, 120} {
-		b.write(orders, n-1)
-		b.write(users, n-1)
-		b.commit(n)
-	}
-	return b, orders, users
-}
-
 func begunFrom(number int64, id state.ID) earlierRun {
-	return earlierRun{Point: number, Topic: fingerprint(id), method: byImport}
+	return earlierRun{Point: number, Topic: archive.Fingerprint(id), method: byImport}
 }
 
 func finishedFrom(number int64, id state.ID) earlierRun {
@@ -34,7 +22,7 @@ func finishedFrom(number int64, id state.ID) earlierRun {
 }
 
 func TestARepeatedRestoreUsesThePointOfItsFirstRun(t *testing.T) {
-	b, orders, users := threePoints(t)
+	b, orders, users := restoretest.ThreePoints(t)
 	type runs = map[string]earlierRun
 	bothFinished := runs{"orders": finishedFrom(1, orders), "users": finishedFrom(1, users)}
 	for name, c := range map[string]struct {
@@ -44,20 +32,20 @@ func TestARepeatedRestoreUsesThePointOfItsFirstRun(t *testing.T) {
 		noted   bool
 	}{
 		"a first run":                     {want: 3},
-		"a first run to a time":           {options: Options{At: second(112)}, want: 2},
+		"a first run to a time":           {options: Options{At: restoretest.Second(112)}, want: 2},
 		"a first run to a point":          {options: Options{Generation: 1}, want: 1},
 		"interrupted":                     {earlier: runs{"orders": begunFrom(1, orders)}, want: 1, noted: true},
 		"interrupted at the newest point": {earlier: runs{"orders": begunFrom(3, orders)}, want: 3},
-		"interrupted after the time":      {options: Options{At: second(112)}, earlier: runs{"orders": begunFrom(3, orders)}, want: 2},
+		"interrupted after the time":      {options: Options{At: restoretest.Second(112)}, earlier: runs{"orders": begunFrom(3, orders)}, want: 2},
 		"interrupted in another topic":    {options: Options{Exclude: []string{"orders"}}, earlier: runs{"orders": begunFrom(1, orders)}, want: 3},
 		"from a topic with another id":    {earlier: runs{"orders": begunFrom(1, users)}, want: 3},
 		"from a point that is gone":       {earlier: runs{"orders": begunFrom(99, orders)}, want: 3},
 		"all finished":                    {earlier: bothFinished, want: 1, noted: true},
-		"all finished, and then a time":   {options: Options{At: second(122)}, earlier: bothFinished, want: 3},
+		"all finished, and then a time":   {options: Options{At: restoretest.Second(122)}, earlier: bothFinished, want: 3},
 		"one of two finished":             {earlier: runs{"orders": finishedFrom(1, orders)}, want: 3},
 		"finished from different points":  {earlier: runs{"orders": finishedFrom(1, orders), "users": finishedFrom(2, users)}, want: 3},
 	} {
-		p := b.newPlan(c.options)
+		p := newPlan(b, c.options)
 		p.earlier = c.earlier
 		choose(t, p)
 		if p.Generation != c.want || (len(p.Notes) > 0) != c.noted || len(p.Warnings) > 0 {
@@ -67,10 +55,10 @@ func TestARepeatedRestoreUsesThePointOfItsFirstRun(t *testing.T) {
 }
 
 func TestAnInterruptedCutByTimeKeepsItsTime(t *testing.T) {
-	b, orders, users := threePoints(t)
-	first := timeCut{At: second(112).UnixMilli()}
+	b, orders, users := restoretest.ThreePoints(t)
+	first := archive.TimeCut{At: restoretest.Second(112).UnixMilli()}
 	cut := func(run earlierRun) earlierRun {
-		run.timeCut = first
+		run.TimeCut = first
 		return run
 	}
 	type runs = map[string]earlierRun
@@ -80,16 +68,16 @@ func TestAnInterruptedCutByTimeKeepsItsTime(t *testing.T) {
 		earlier runs
 		want    time.Time
 	}{
-		"without a time":          {earlier: interrupted, want: first.lastInstant()},
-		"with a later time":       {options: Options{At: second(122)}, earlier: interrupted, want: first.lastInstant()},
-		"with an earlier time":    {options: Options{At: second(102)}, earlier: interrupted, want: second(102)},
+		"without a time":          {earlier: interrupted, want: first.LastInstant()},
+		"with a later time":       {options: Options{At: restoretest.Second(122)}, earlier: interrupted, want: first.LastInstant()},
+		"with an earlier time":    {options: Options{At: restoretest.Second(102)}, earlier: interrupted, want: restoretest.Second(102)},
 		"in another topic":        {options: Options{Exclude: []string{"orders"}}, earlier: interrupted},
 		"of another id":           {earlier: runs{"orders": cut(begunFrom(0, users))}},
 		"finished":                {earlier: runs{"orders": cut(finishedFrom(0, orders))}},
-		"only the cut finished":   {earlier: runs{"orders": cut(finishedFrom(0, orders)), "users": begunFrom(2, users)}, want: first.lastInstant()},
+		"only the cut finished":   {earlier: runs{"orders": cut(finishedFrom(0, orders)), "users": begunFrom(2, users)}, want: first.LastInstant()},
 		"interrupted with no cut": {earlier: runs{"orders": begunFrom(2, orders)}},
 	} {
-		p := b.newPlan(c.options)
+		p := newPlan(b, c.options)
 		p.earlier = c.earlier
 		choose(t, p)
 		if !p.options.At.Equal(c.want) {
@@ -102,11 +90,11 @@ func TestAnInterruptedCutByTimeKeepsItsTime(t *testing.T) {
 }
 
 func TestARestoreIsInPlaceIfTheTargetHasATopicOfThePoint(t *testing.T) {
-	b, orders, _ := threePoints(t)
+	b, orders, _ := restoretest.ThreePoints(t)
 	b.Cluster.InternalTopics = []state.ID{{7}}
-	b.commit(130)
+	b.Commit(130)
 	for id, want := range map[state.ID]bool{orders: true, {7}: true, {8}: false} {
-		p := b.newPlan(Options{})
+		p := newPlan(b, Options{})
 		p.existing["one"] = inspect.Topic{ID: kafka.UUID(id)}
 		for _, name := range []string{"a", "b", "c", "d", "e", "f", "g", "h"} {
 			p.existing[name] = inspect.Topic{ID: kafka.UUID{name[0]}}
@@ -118,12 +106,12 @@ func TestARestoreIsInPlaceIfTheTargetHasATopicOfThePoint(t *testing.T) {
 }
 
 func TestSelectedTopicsComeFromTheLastPointThatHasThemAll(t *testing.T) {
-	b, orders, users := threePoints(t)
-	b.create("idle")
-	b.commit(130)
-	b.delete(orders, 140)
-	b.write(users, 139)
-	b.commit(140)
+	b, orders, users := restoretest.ThreePoints(t)
+	b.Create("idle")
+	b.Commit(130)
+	b.Delete(orders, 140)
+	b.Write(users, 139)
+	b.Commit(140)
 	for name, c := range map[string]struct {
 		topics []string
 		want   int64
@@ -136,23 +124,23 @@ func TestSelectedTopicsComeFromTheLastPointThatHasThemAll(t *testing.T) {
 		"a name that never was": {topics: []string{"odrers"}, want: 5, report: []string{"problem: Check its name"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := choose(t, b.newPlan(Options{Topics: c.topics}))
+			p := choose(t, newPlan(b, Options{Topics: c.topics}))
 			if p.Generation != c.want {
 				t.Errorf("point %d, want %d", p.Generation, c.want)
 			}
-			wantReport(t, p.findings, p.Notes, c.report...)
+			restoretest.WantReport(t, p.Findings, p.Notes, c.report...)
 		})
 	}
-	for _, o := range []Options{{Generation: 1}, {At: second(102)}} {
+	for _, o := range []Options{{Generation: 1}, {At: restoretest.Second(102)}} {
 		o.Topics = []string{"idle"}
-		wantReport(t, choose(t, b.newPlan(o)).findings, nil, "problem: not in the backup at restore point 1")
+		restoretest.WantReport(t, choose(t, newPlan(b, o)).Findings, nil, "problem: not in the backup at restore point 1")
 	}
 }
 
 func TestADeletedTopicLacksNoRecordUnnoticed(t *testing.T) {
-	b, orders, users := threePoints(t)
-	b.delete(orders, 130)
-	b.commit(130)
+	b, orders, users := restoretest.ThreePoints(t)
+	b.Delete(orders, 130)
+	b.Commit(130)
 	for name, c := range map[string]struct {
 		options Options
 		earlier earlierRun
@@ -162,25 +150,25 @@ func TestADeletedTopicLacksNoRecordUnnoticed(t *testing.T) {
 		"a topic that still exists":     {options: Options{Topics: []string{"users"}}, earlier: begunFrom(1, users)},
 		"the whole cluster":             {earlier: begunFrom(1, orders)},
 		"to a chosen point":             {options: Options{Topics: []string{"orders"}, Generation: 1}},
-		"to a chosen time":              {options: Options{Topics: []string{"orders"}, At: second(102)}},
+		"to a chosen time":              {options: Options{Topics: []string{"orders"}, At: restoretest.Second(102)}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := b.newPlan(c.options)
+			p := newPlan(b, c.options)
 			p.earlier = map[string]earlierRun{"orders": c.earlier, "users": c.earlier}
 			if choose(t, p).Generation != 1 {
 				t.Fatalf("point %d", p.Generation)
 			}
-			wantReport(t, p.findings, nil, c.want...)
+			restoretest.WantReport(t, p.Findings, nil, c.want...)
 		})
 	}
 }
 
 func TestNoOffsetThatALaterPointKnowsIsIssuedAgain(t *testing.T) {
-	b, orders, _ := threePoints(t)
-	b.delete(orders, 130)
-	successor := b.create("orders")
-	b.write(successor, 125, 126, 127, 128, 129)
-	b.commit(130)
+	b, orders, _ := restoretest.ThreePoints(t)
+	b.Delete(orders, 130)
+	successor := b.Create("orders")
+	b.Write(successor, 125, 126, 127, 128, 129)
+	b.Commit(130)
 	for name, c := range map[string]struct {
 		options Options
 		present state.ID
@@ -192,14 +180,14 @@ func TestNoOffsetThatALaterPointKnowsIsIssuedAgain(t *testing.T) {
 		"a promotion after a planned switch": {options: Options{Generation: 1, Rules: rulesOf(&Promotion{SourceHasStopped: true})}, want: 1},
 		"a promotion after a loss":           {options: Options{Generation: 1, Rules: rulesOf(&Promotion{})}, want: 5},
 	} {
-		p := b.newPlan(c.options)
+		p := newPlan(b, c.options)
 		p.existing["orders"] = inspect.Topic{ID: kafka.UUID(c.present)}
 		if got := choose(t, p).Topics[0].extents[0]; got.End != c.want || got.RecordsEnd != 1 {
 			t.Errorf("%s: %+v, want the end %d", name, got, c.want)
 		}
 	}
-	p := b.newPlan(Options{Generation: 1})
-	p.existing["users"] = inspect.Topic{ID: kafka.UUID(choose(t, b.newPlan(Options{})).Topics[1].id)}
+	p := newPlan(b, Options{Generation: 1})
+	p.existing["users"] = inspect.Topic{ID: kafka.UUID(choose(t, newPlan(b, Options{})).Topics[1].id)}
 	if got := choose(t, p).Topics[1].extents[0].End; got != 3 {
 		t.Errorf("beside its original, a topic ends at %d", got)
 	}
@@ -214,32 +202,32 @@ func TestTheUserChoosesAmongTopicsOfOneNameThatHadRecords(t *testing.T) {
 		report                          []string
 	}{
 		"both had records":                        {want: 4, report: []string{choice}},
-		"a time is given":                         {at: second(132), want: 4},
+		"a time is given":                         {at: restoretest.Second(132), want: 4},
 		"the new one is empty":                    {empty: true, want: 3},
 		"the new one was restored from the old":   {restored: true, want: 4},
 		"the target has a restore of the old one": {restoredUnseen: true, want: 3},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b, old, _ := threePoints(t)
-			b.delete(old, 130)
+			b, old, _ := restoretest.ThreePoints(t)
+			b.Delete(old, 130)
 			id := state.ID{5}
 			if c.restored {
-				id = restoredID(t, 3, old)
+				id = restoretest.RestoredID(t, 3, old)
 			}
-			b.createWithID("orders", id)
+			b.CreateWithID("orders", id)
 			if !c.empty {
-				b.write(id, 129)
+				b.Write(id, 129)
 			}
-			b.commit(130)
+			b.Commit(130)
 			if c.restoredUnseen {
-				id = restoredID(t, 3, old)
+				id = restoretest.RestoredID(t, 3, old)
 			}
-			p := b.newPlan(Options{Topics: []string{"orders"}, At: c.at})
+			p := newPlan(b, Options{Topics: []string{"orders"}, At: c.at})
 			p.existing["orders"] = inspect.Topic{ID: kafka.UUID(id)}
 			if choose(t, p).Generation != c.want {
 				t.Errorf("point %d, want %d", p.Generation, c.want)
 			}
-			wantReport(t, p.findings, nil, c.report...)
+			restoretest.WantReport(t, p.Findings, nil, c.report...)
 		})
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"barnabas/client"
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/progress"
+	"barnabas/internal/backup/restore/archive"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
@@ -99,7 +100,7 @@ func (e *execution) produceRecords(ctx context.Context, topics []*Topic) error {
 			e.reportBytes(len(batches))
 			l := loaders[id]
 			start := from[id]
-			return eachRecord(batches, func(r *record.Record) error {
+			return archive.EachRecord(batches, func(r *record.Record) error {
 				if r.Offset < start {
 					return nil
 				}
@@ -208,7 +209,7 @@ func (e *execution) produceReservations(ctx context.Context, t *Topic) error {
 		return err
 	}
 	return e.produce(ctx, "none", func(s *sender) error {
-		return eachRecord(reservations, func(r *record.Record) error {
+		return archive.EachRecord(reservations, func(r *record.Record) error {
 			return s.send(producerRecord(&client.TopicPartition{Topic: t.Name}, r), kafka.NoOffset)
 		})
 	})

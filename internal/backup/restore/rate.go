@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"barnabas/internal/backup/restore/archive"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
@@ -17,8 +18,6 @@ const (
 	marginStep = 10_000
 	// maxEstimatedMargin is the largest one. One empty batch covers it.
 	maxEstimatedMargin = 1_000_000_000
-	// minRateWindow keeps two points that are a moment apart from showing a few records as a high rate.
-	minRateWindow = 10 * time.Second
 )
 
 // rateWindows returns the times before a topic's last point over which its rate is measured. The highest rate
@@ -33,32 +32,32 @@ func marginFor(rate float64, unseen time.Duration) kafka.Offset {
 
 // topicIncarnation pairs a topic that is restored with one incarnation of its name.
 type topicIncarnation struct {
-	incarnation
+	archive.Incarnation
 	topic *Topic
 }
 
 // estimateMargins estimates how many offsets the topics have issued after the newest points that have them.
 // Those are not the restore point if the restore goes back in time. Every topic that has had the name since
 // the restore point counts. A point that cannot be read leaves the least margin; findIssued warns of it.
-func (p *Plan) estimateMargins(ctx context.Context, topics []*Topic) (map[*Topic]kafka.Offset, error) {
-	newest := point{Point: p.archive.journal.Newest()}
-	incarnations := incarnationsOf(newest)
+func (r *resolution) estimateMargins(ctx context.Context, topics []*Topic) (map[*Topic]kafka.Offset, error) {
+	newest := archive.Point{Point: r.archive.Journal.Newest()}
+	incarnations := archive.IncarnationsOf(newest)
 	margins := map[*Topic]kafka.Offset{}
 	byLastPoint := map[int64][]topicIncarnation{}
 	for _, t := range topics {
 		margins[t] = marginStep
 		for _, inc := range incarnations[t.Source] {
-			if inc.lastPoint >= p.Generation {
-				byLastPoint[inc.lastPoint] = append(byLastPoint[inc.lastPoint], topicIncarnation{incarnation: inc, topic: t})
+			if inc.LastPoint >= r.Generation {
+				byLastPoint[inc.LastPoint] = append(byLastPoint[inc.LastPoint], topicIncarnation{Incarnation: inc, topic: t})
 			}
 		}
 	}
 	for _, number := range sorting.Keys(byLastPoint) {
-		last, err := p.loadFrom(ctx, newest, number)
+		last, err := r.archive.LoadFrom(ctx, newest, number)
 		if err == nil {
-			err = p.raiseMargins(ctx, margins, last.Point, byLastPoint[number])
+			err = r.raiseMargins(ctx, margins, last.Point, byLastPoint[number])
 		}
-		if err != nil && !isGone(err) {
+		if err != nil && !archive.IsGone(err) {
 			return nil, err
 		}
 	}
@@ -66,10 +65,10 @@ func (p *Plan) estimateMargins(ctx context.Context, topics []*Topic) (map[*Topic
 }
 
 // raiseMargins raises the margins to the estimates for some incarnations that have the same last point.
-func (p *Plan) raiseMargins(ctx context.Context, margins map[*Topic]kafka.Offset, last state.Point, incarnations []topicIncarnation) error {
+func (r *resolution) raiseMargins(ctx context.Context, margins map[*Topic]kafka.Offset, last state.Point, incarnations []topicIncarnation) error {
 	for _, window := range rateWindows() {
-		before, elapsed, err := p.pointBefore(ctx, last, window)
-		if isGone(err) {
+		before, elapsed, err := r.archive.PointBefore(ctx, last, window)
+		if archive.IsGone(err) {
 			continue
 		}
 		if err != nil {
@@ -80,43 +79,26 @@ func (p *Plan) raiseMargins(ctx context.Context, margins map[*Topic]kafka.Offset
 		}
 		for _, inc := range incarnations {
 			unseen := time.Since(last.Began)
-			if !inc.deleted.IsZero() {
-				unseen = inc.deleted.Sub(last.Began)
+			if !inc.Deleted.IsZero() {
+				unseen = inc.Deleted.Sub(last.Began)
 			}
-			rate := float64(largestGrowth(before, last, inc.id)) / elapsed.Seconds()
+			rate := float64(largestGrowth(before, last, inc.ID)) / elapsed.Seconds()
 			margins[inc.topic] = max(margins[inc.topic], marginFor(rate, unseen))
 		}
 	}
 	return nil
 }
 
-// pointBefore returns the state of some time before a point, or else the oldest one, and the time between them.
-func (p *Plan) pointBefore(ctx context.Context, last state.Point, window time.Duration) (before state.Point, elapsed time.Duration, err error) {
-	oldest, err := p.archive.journal.Oldest(ctx)
-	if err != nil {
-		return before, 0, err
-	}
-	if then := last.Ended.Add(-window); then.After(oldest.Ended) {
-		before, err = p.archive.journal.At(ctx, then)
-	} else {
-		before, err = p.archive.journal.Point(ctx, oldest.Number)
-	}
-	// An idle cluster gets no points, so an older state has lasted until the window began. If the backup
-	// was down instead, the rate is too high, which is the safe side.
-	elapsed = min(last.Ended.Sub(before.Ended), window)
-	return before, max(elapsed, minRateWindow), err
-}
-
 // largestGrowth returns the most offsets that a partition of a topic has issued between two points. The
 // busiest partition stands for all, because producers move between them.
 func largestGrowth(before, last state.Point, id state.ID) (growth kafka.Offset) {
 	_, known := before.Topics[id]
-	if _, restored := originOf(kafka.UUID(id)); restored && !known {
+	if _, restored := archive.OriginOf(kafka.UUID(id)); restored && !known {
 		return 0 // its offsets are those of the original
 	}
 	for number := range last.Topics[id].Partitions {
 		partition := state.PartitionID{Topic: id, Partition: number}
-		growth = max(growth, issuedBy(last.Partitions[partition])-issuedBy(before.Partitions[partition]))
+		growth = max(growth, archive.IssuedBy(last.Partitions[partition])-archive.IssuedBy(before.Partitions[partition]))
 	}
 	return growth
 }

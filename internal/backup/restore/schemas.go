@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/backup/restore/archive"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
@@ -65,8 +66,8 @@ func (p *Plan) planSchemaIDs(ctx context.Context, t *Topic) error {
 	}
 	if t.lastPoint > 0 {
 		err := p.addLaterSchemaIDs(ctx, t)
-		if isGone(err) {
-			t.warn("The schema ids that were issued after the restore point are unknown: %v", err)
+		if archive.IsGone(err) {
+			t.Warn("The schema ids that were issued after the restore point are unknown: %v", err)
 		} else if err != nil {
 			return err
 		}
@@ -76,7 +77,7 @@ func (p *Plan) planSchemaIDs(ctx context.Context, t *Topic) error {
 }
 
 func (p *Plan) addLaterSchemaIDs(ctx context.Context, t *Topic) error {
-	later, err := p.archive.load(ctx, t.lastPoint)
+	later, err := p.archive.Load(ctx, t.lastPoint)
 	if err != nil {
 		return err
 	}
@@ -86,7 +87,7 @@ func (p *Plan) addLaterSchemaIDs(ctx context.Context, t *Topic) error {
 	}
 	var lost damage
 	ids := schemaIDs{}
-	err = p.archive.skipping(noteInto(&lost)).readRecords(ctx, later, []state.PartitionID{{Topic: id}}, func(_ state.PartitionID, r *record.Record) error {
+	err = p.archive.Skipping(noteInto(&lost)).ReadRecords(ctx, later, []state.PartitionID{{Topic: id}}, func(_ state.PartitionID, r *record.Record) error {
 		ids.add(r)
 		return nil
 	})

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"barnabas/internal/backup/restore/archive"
+	"barnabas/internal/backup/restore/restoretest"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/protocol/record"
 )
@@ -43,19 +45,19 @@ func TestNoSchemaIDThatTheBackupKnowsIsIssuedAgain(t *testing.T) {
 		"a switch without any loss": {options: Options{Generation: 2, Rules: rulesOf(&Promotion{SourceHasStopped: true})}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			b := newBackup(t)
-			id := b.create("_schemas")
-			b.changeTopic(id, func(topic *state.Topic) { topic.Role = state.Schemas })
+			b := restoretest.NewBackup(t)
+			id := b.Create("_schemas")
+			b.ChangeTopic(id, func(topic *state.Topic) { topic.Role = state.Schemas })
 			for i, value := range []string{`{"id":10}`, `{"id":20}`} {
-				b.append(id, record.BatchOptions{}, record.Record{Key: []byte(`{"keytype":"SCHEMA"}`), Value: []byte(value)})
-				b.commit(10 * i)
+				b.Append(id, record.BatchOptions{}, record.Record{Key: []byte(`{"keytype":"SCHEMA"}`), Value: []byte(value)})
+				b.Commit(10 * i)
 			}
 			if c.lostPack > 0 {
-				b.losePack(c.lostPack)
+				b.LosePack(c.lostPack)
 			}
-			p := choose(t, b.newPlan(c.options))
+			p := choose(t, newPlan(b, c.options))
 			check(t, p.planCopiedRecords(t.Context()))
-			wantReport(t, p.findings, p.Notes, c.want...)
+			restoretest.WantReport(t, p.Findings, p.Notes, c.want...)
 			if lost := p.Topics[0].damage.offsets() > 0; lost != (int64(c.lostPack) == p.Generation) {
 				t.Errorf("the topic lacks %v", p.Topics[0].damage.lost)
 			}
@@ -80,7 +82,7 @@ func TestEachContextGetsAReservationWhileIDsAreLeft(t *testing.T) {
 	batch, err := schemaIDs{".": 5, ".eu": 0, ".full": 1<<31 - 1}.reservations(0)
 	check(t, err)
 	var got []string
-	check(t, eachRecord(batch, func(r *record.Record) error {
+	check(t, archive.EachRecord(batch, func(r *record.Record) error {
 		got = append(got, strings.Split(string(r.Key), `"`)[7])
 		return nil
 	}))
@@ -102,7 +104,7 @@ func TestThePlanWarnsOfConnectorsThatAreAheadOfTheirTopics(t *testing.T) {
 	}
 	ahead := with(offset, []byte("{}"))
 	testReports(t, func(_ *testing.T, p *Plan, orders *Topic) {
-		p.warnOfConnectors()
+		p.review().warnOfConnectors()
 		orders.Losses = nil
 	}, map[string]planCase{
 		"an unprotected topic": {change: ahead, want: []string{"warning: ahead of the restored records: jdbc. One that writes to orders"}},

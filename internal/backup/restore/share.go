@@ -30,7 +30,7 @@ func (p *Plan) checkShareFeature(ctx context.Context, shareGroups map[string]boo
 		return fmt.Errorf("read the features of the target: %w", err)
 	}
 	if feature := features[kafka.FeatureShare]; feature.Finalized == 0 {
-		p.problem("The backup has the offsets of share groups, such as %s, and the target has not enabled share groups. "+
+		p.Problem("The backup has the offsets of share groups, such as %s, and the target has not enabled share groups. "+
 			"Run barnabas features upgrade --feature %s=%d, or restore the offsets of no group with --skip-offsets.",
 			slices.Min(slices.Collect(maps.Keys(shareGroups))), kafka.FeatureShare, max(feature.Max, 1))
 	}

@@ -9,14 +9,10 @@ import (
 	"slices"
 
 	"barnabas/client"
+	"barnabas/internal/backup/restore/archive"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/protocol/kafka"
 )
-
-// gapsGroup is the consumer group that records which offsets a restore has skipped because of a damaged object. It
-// commits an offset in each such partition, with a skippedRanges as its metadata. A later run does not read the
-// records that are restored already, so without this it would not know of the loss.
-const gapsGroup = "barnabas-restore-gaps"
 
 // maxOffsetMetadataSize is the default of offset.metadata.max.bytes.
 const maxOffsetMetadataSize = 4096
@@ -42,13 +38,13 @@ func (p *Plan) readSkippedRanges(ctx context.Context) error {
 	if _, hasGroups := p.existing[kafka.ConsumerOffsetsTopic]; !hasGroups || len(continued) == 0 {
 		return nil
 	}
-	offsets, err := p.options.Cluster.Admin.ListConsumerGroupOffsets(ctx, gapsGroup)
+	offsets, err := p.options.Cluster.Admin.ListConsumerGroupOffsets(ctx, archive.GapsGroup)
 	if errors.Is(err, client.ErrGroupAuthorization) {
-		p.warn("Group %s may not be read, so it is unknown whether an earlier run with --allow-gaps has left out records.", gapsGroup)
+		p.Warn("Group %s may not be read, so it is unknown whether an earlier run with --allow-gaps has left out records.", archive.GapsGroup)
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("read the offsets of group %s, which hold the losses of earlier runs: %w", gapsGroup, err)
+		return fmt.Errorf("read the offsets of group %s, which hold the losses of earlier runs: %w", archive.GapsGroup, err)
 	}
 	for partition, offset := range offsets {
 		var r skippedRanges
@@ -57,9 +53,9 @@ func (p *Plan) readSkippedRanges(ctx context.Context) error {
 			continue
 		}
 		if r.Joined && t.pending() {
-			t.problem("Topic %s was partly restored with more gaps than can be recorded. Delete it, and restore again.", t.Name)
+			t.Problem("Topic %s was partly restored with more gaps than can be recorded. Delete it, and restore again.", t.Name)
 		} else if r.Joined {
-			t.warn("Partition %d of topic %s has more gaps than can be recorded, so the last range of its loss includes restored offsets.", partition.Partition, t.Name)
+			t.Warn("Partition %d of topic %s has more gaps than can be recorded, so the last range of its loss includes restored offsets.", partition.Partition, t.Name)
 		}
 		t.skipped.set(partition.Partition, r.Lost)
 		t.damage.lost = maps.Clone(t.skipped.lost)
@@ -78,9 +74,11 @@ func (e *execution) writeSkippedRanges(ctx context.Context, t *Topic, partition 
 		return err
 	}
 	offsets := client.Offsets{{Topic: t.Name, Partition: partition}: {Metadata: string(text)}}
-	err = e.await(ctx, func() error { return e.options.Cluster.Admin.AlterConsumerGroupOffsets(ctx, gapsGroup, offsets) })
+	err = e.await(ctx, func() error {
+		return e.options.Cluster.Admin.AlterConsumerGroupOffsets(ctx, archive.GapsGroup, offsets)
+	})
 	if err != nil {
-		return fmt.Errorf("record a gap of topic %s in group %s: %w", t.Name, gapsGroup, err)
+		return fmt.Errorf("record a gap of topic %s in group %s: %w", t.Name, archive.GapsGroup, err)
 	}
 	return nil
 }

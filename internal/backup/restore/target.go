@@ -14,6 +14,7 @@ import (
 	"barnabas/internal/backup/generation"
 	"barnabas/internal/backup/importer"
 	"barnabas/internal/backup/inspect"
+	"barnabas/internal/backup/restore/archive"
 	"barnabas/internal/base/ptr"
 	"barnabas/internal/objectstore"
 	"barnabas/internal/protocol/adminconn"
@@ -25,25 +26,25 @@ import (
 var errSameStore = errors.New("--from and --storage-config name the same store and prefix, and a restore of tiered topics never writes to its source; " +
 	"give the new cluster its own rsm.config.key.prefix")
 
-func (p *Plan) checkTarget(ctx context.Context) (err error) {
-	cluster := p.options.Cluster
-	if err := p.readTopicDefaults(ctx); err != nil {
+func (r *resolution) checkTarget(ctx context.Context) (err error) {
+	cluster := r.options.Cluster
+	if err := r.readTopicDefaults(ctx); err != nil {
 		return err
 	}
-	p.brokers, err = cluster.Brokers(ctx)
+	r.brokers, err = cluster.Brokers(ctx)
 	if err != nil {
 		return err
 	}
-	if p.options.Target != nil {
-		if !p.brokers.Described {
+	if r.options.Target != nil {
+		if !r.brokers.Described {
 			return errors.New("a restore with --storage-config needs DESCRIBE_CONFIGS on the cluster")
 		}
-		if err := cluster.CheckStore(ctx, p.options.Target, p.brokers, &inspect.Catalog{}); err != nil {
+		if err := cluster.CheckStore(ctx, r.options.Target, r.brokers, &inspect.Catalog{}); err != nil {
 			return fmt.Errorf("--storage-config: %w", err)
 		}
 	}
 	imports := false
-	if !p.options.NewOffsets {
+	if !r.options.NewOffsets {
 		imports, err = importer.Supported(ctx, cluster)
 	}
 	if errors.Is(err, client.ErrClusterAuthorization) {
@@ -52,25 +53,25 @@ func (p *Plan) checkTarget(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	p.NewOffsets = !imports
-	p.existing, err = cluster.Topics(ctx)
+	r.NewOffsets = !imports
+	r.existing, err = cluster.Topics(ctx)
 	return err
 }
 
 // readTopicDefaults asks what a new topic would inherit. With a bucket, the target must also accept
 // the keys that a tiered topic is created with.
-func (p *Plan) readTopicDefaults(ctx context.Context) (err error) {
+func (r *resolution) readTopicDefaults(ctx context.Context) (err error) {
 	probe := client.NewTopic{Name: "barnabas-restore-probe", Partitions: 1, ReplicationFactor: 1}
-	if p.options.Target != nil {
+	if r.options.Target != nil {
 		probe.Configs = map[string]string{kafka.RestoreLeaderEpochKey: "1"}
 	}
-	p.defaults, err = validate(ctx, p.options.Cluster, probe)
+	r.defaults, err = validate(ctx, r.options.Cluster, probe)
 	if errors.Is(err, kerr.PolicyViolation) || errors.Is(err, kerr.InvalidReplicationFactor) {
 		// Managed clusters prescribe the replication factor.
 		probe.ReplicationFactor = 0
-		p.defaults, err = validate(ctx, p.options.Cluster, probe)
+		r.defaults, err = validate(ctx, r.options.Cluster, probe)
 	}
-	if errors.Is(err, kerr.InvalidConfig) && p.options.Target != nil {
+	if errors.Is(err, kerr.InvalidConfig) && r.options.Target != nil {
 		return fmt.Errorf("only a Barnabas cluster can take the remote segments of tiered topics; omit --storage-config to restore the others: %w", err)
 	}
 	if err != nil {
@@ -111,14 +112,14 @@ func isRefusal(err error) bool {
 
 // checkSeparate refuses a target that has the source's objects. It compares objects, because one store
 // can have many addresses. A target's prefix that extends the source's within a name is refused too.
-func (p *Plan) checkSeparate(ctx context.Context) error {
-	source := p.options.Source
-	target := p.options.Target
+func (r *resolution) checkSeparate(ctx context.Context) error {
+	source := r.options.Source
+	target := r.options.Target
 	rest, nested := strings.CutPrefix(target.Prefix(), source.Prefix())
 	if nested && rest != "" && !strings.Contains(rest, "/") {
 		_, found, err := firstObject(ctx, source, rest+inspect.MarkerDir)
 		if err != nil {
-			return sourceError(err)
+			return archive.SourceError(err)
 		}
 		if found {
 			return errors.New("the target's objects would look like topics of the source; give the new cluster an rsm.config.key.prefix that ends in a slash")
@@ -127,7 +128,7 @@ func (p *Plan) checkSeparate(ctx context.Context) error {
 	// Markers are skipped, because brokers rewrite them and two clusters may have one cluster id.
 	for entry, err := range source.List(ctx, "") {
 		if err != nil {
-			return sourceError(err)
+			return archive.SourceError(err)
 		}
 		if _, _, segment := bucket.ParseName(entry.Key); !segment && !strings.HasPrefix(entry.Key, generation.Dir) {
 			continue

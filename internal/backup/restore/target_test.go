@@ -11,7 +11,10 @@ import (
 	"barnabas/client"
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/progress"
-	logsource "barnabas/internal/backup/source"
+	"barnabas/internal/backup/restore/archive"
+	"barnabas/internal/backup/restore/finding"
+	"barnabas/internal/backup/restore/groupplan"
+	"barnabas/internal/backup/restore/restoretest"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/clientkit/groupadmin"
@@ -28,7 +31,7 @@ import (
 type target struct {
 	*inspect.Cluster
 	t      *testing.T
-	backup *backup
+	backup *restoretest.Backup
 	orders state.ID
 }
 
@@ -38,9 +41,9 @@ func newTarget(t *testing.T, options ...kafkatest.Option) target {
 	admin, err := client.NewAdmin(properties, client.EngineOption(clientopt.With(func(s *clientopt.Settings) { s.OnAdminConn = func(c *adminconn.Conn) { conn = c } })))
 	check(t, err)
 	t.Cleanup(func() { check(t, admin.Close()) })
-	b, orders, _ := threePoints(t)
-	b.changeTopic(orders, func(topic *state.Topic) { topic.Configs = map[string]string{"retention.ms": "-1"} })
-	b.commit(130)
+	b, orders, _ := restoretest.ThreePoints(t)
+	b.ChangeTopic(orders, func(topic *state.Topic) { topic.Configs = map[string]string{"retention.ms": "-1"} })
+	b.Commit(130)
 	return target{Cluster: inspect.NewCluster(admin, conn, properties), t: t, backup: b, orders: orders}
 }
 
@@ -48,9 +51,9 @@ func newTarget(t *testing.T, options ...kafkatest.Option) target {
 func (c target) plan(o Options) *Plan {
 	c.t.Helper()
 	o.Cluster = c.Cluster
-	o.Generation = c.backup.last
+	o.Generation = c.backup.Last
 	o.Exclude = []string{"users"}
-	p, err := NewPlan(c.t.Context(), c.backup.options(o))
+	p, err := NewPlan(c.t.Context(), optionsOf(c.backup, o))
 	check(c.t, err)
 	return p
 }
@@ -58,7 +61,7 @@ func (c target) plan(o Options) *Plan {
 func (c target) restore(o Options) (warnings []string) {
 	c.t.Helper()
 	p := c.plan(o)
-	wantReport(c.t, findings{Problems: p.Problems}, nil)
+	restoretest.WantReport(c.t, finding.Findings{Problems: p.Problems}, nil)
 	warnings, err := p.Execute(c.t.Context())
 	check(c.t, err)
 	return warnings
@@ -72,14 +75,14 @@ func (c target) interrupt(o Options) {
 }
 
 func (c target) commit(group string, offset client.OffsetAndMetadata) {
-	check(c.t, c.Admin.AlterConsumerGroupOffsets(c.t.Context(), group, client.Offsets{ordersInTarget: offset}))
+	check(c.t, c.Admin.AlterConsumerGroupOffsets(c.t.Context(), group, client.Offsets{restoretest.OrdersInTarget: offset}))
 }
 
 func (c target) wantOffsets(want map[string]int64) {
 	c.t.Helper()
 	for group, offset := range want {
 		got, err := c.Admin.ListConsumerGroupOffsets(c.t.Context(), group)
-		if err != nil || got[ordersInTarget].Offset != offset {
+		if err != nil || got[restoretest.OrdersInTarget].Offset != offset {
 			c.t.Errorf("group %s has the offsets %v, want %d: %v", group, got, offset, err)
 		}
 	}
@@ -88,7 +91,7 @@ func (c target) wantOffsets(want map[string]int64) {
 func (c target) ordersRange() inspect.Range {
 	ranges, err := c.Ranges(c.t.Context(), inspect.Topic{Name: "orders", Partitions: 1})
 	check(c.t, err)
-	return ranges[ordersInTarget]
+	return ranges[restoretest.OrdersInTarget]
 }
 
 func TestAContinuedRestoreKeepsTheOffsetsThatGroupsHaveCommitted(t *testing.T) {
@@ -104,8 +107,8 @@ func TestAContinuedRestoreKeepsTheOffsetsThatGroupsHaveCommitted(t *testing.T) {
 		for group := range c.want {
 			cluster.backup.Positions[state.PositionKey{Group: group, Topic: cluster.orders}] = state.Position{Offset: 2}
 		}
-		changePartition(cluster.backup.State, cluster.orders, func(p *state.Partition) { p.Start = 1 })
-		cluster.backup.commit(140)
+		restoretest.ChangePartition(cluster.backup.State, cluster.orders, func(p *state.Partition) { p.Start = 1 })
+		cluster.backup.Commit(140)
 		o := Options{NewOffsets: newOffsets}
 		cluster.interrupt(o)
 		cluster.commit("own", client.At(1))
@@ -130,10 +133,10 @@ func TestAShareGroupKeepsItsOwnStartOffset(t *testing.T) {
 	for group := range want {
 		c.backup.Positions[state.PositionKey{Group: group, Topic: c.orders, Share: true}] = state.Position{Offset: 2}
 	}
-	c.backup.commit(140)
+	c.backup.Commit(140)
 	c.interrupt(Options{})
-	check(t, groupadmin.AlterShareOffsets(t.Context(), c.Conn, "own", startOffsets{ordersInTarget: 1}))
-	wantReport(t, findings{Warnings: c.restore(Options{})}, nil, "warning: Share group own has its own start offsets")
+	check(t, groupadmin.AlterShareOffsets(t.Context(), c.Conn, "own", startOffsets{restoretest.OrdersInTarget: 1}))
+	restoretest.WantReport(t, finding.Findings{Warnings: c.restore(Options{})}, nil, "warning: Share group own has its own start offsets")
 	for group, start := range want {
 		got, err := groupadmin.DescribeShareOffsets(t.Context(), c.Conn, group)
 		if err != nil || len(got) != 1 || got[0].StartOffset != start {
@@ -149,7 +152,7 @@ func TestTheSettingsOfTheTargetAreNeverReplaced(t *testing.T) {
 		c.backup.Cluster.Defaults = defaults
 		c.backup.Access.Quotas = []state.Quota{{Entity: map[string]*string{"user": new("shop")}, Values: quotas}}
 		c.backup.Groups["billing"] = state.Group{Configs: group}
-		c.backup.commit(at)
+		c.backup.Commit(at)
 	}
 	save(140, map[string]string{"log.retention.ms": "1", "log.retention.bytes": "1"}, map[string]float64{"producer_byte_rate": 1}, map[string]string{"share.isolation.level": "read_committed"})
 	c.restore(Options{})
@@ -158,11 +161,11 @@ func TestTheSettingsOfTheTargetAreNeverReplaced(t *testing.T) {
 		map[string]string{"share.isolation.level": "read_uncommitted", "share.auto.offset.reset": "earliest"})
 	var p *Plan
 	testwait.Equal(t, "the missing settings", "1 1 1", func() string {
-		p = choose(t, c.backup.newPlan(Options{Cluster: c.Cluster}))
-		check(t, p.planAccess(t.Context()))
+		p = choose(t, newPlan(c.backup, Options{Cluster: c.Cluster}))
+		check(t, p.accessPlanner().planAccess(t.Context()))
 		return fmt.Sprint(p.Defaults, p.Quotas, p.GroupConfigs)
 	})
-	wantReport(t, p.findings, p.Notes, "warning: log.dirs=/old is not restored, because it is tied", "warning: the target has set 1",
+	restoretest.WantReport(t, p.Findings, p.Notes, "warning: log.dirs=/old is not restored, because it is tied", "warning: the target has set 1",
 		"warning: log.roll.ms=soon is not restored, because the target refuses it", "note: min.insync.replicas=2 is restored")
 }
 
@@ -195,11 +198,11 @@ func TestRecordsAreNotRestoredWithoutTheACLsThatProtectedThem(t *testing.T) {
 			p.options.Cluster = c.target.Cluster
 			p.point.Access = c.saved
 			c.change(p, orders)
-			check(t, p.planAccess(t.Context()))
+			check(t, p.accessPlanner().planAccess(t.Context()))
 			if p.ACLs != c.acls {
 				t.Errorf("%d ACLs are restored", p.ACLs)
 			}
-			wantReport(t, p.findings, nil, c.want...)
+			restoretest.WantReport(t, p.Findings, nil, c.want...)
 		})
 	}
 }
@@ -207,13 +210,13 @@ func TestRecordsAreNotRestoredWithoutTheACLsThatProtectedThem(t *testing.T) {
 func TestARepeatedRestoreReportsWhatTheFinishedTopicLacks(t *testing.T) {
 	t.Parallel()
 	c := newTarget(t)
-	c.backup.losePack(2)
+	c.backup.LosePack(2)
 	c.restore(Options{AllowGaps: true, OffsetMargin: new(int64(10))})
 	const gap = "loss: lacks the offsets 1 to 1 of partition 0, which an earlier run has left out"
 	wantFindings := func(o Options, want ...string) {
 		t.Helper()
 		p := c.plan(o)
-		wantReport(t, findings{Problems: p.Problems, Losses: p.Losses}, nil, want...)
+		restoretest.WantReport(t, finding.Findings{Problems: p.Problems, Losses: p.Losses}, nil, want...)
 	}
 	wantFindings(Options{}, gap)
 	wantFindings(Options{OffsetMargin: new(int64(10)), Configs: map[string]string{"retention.ms": "-1"}}, gap)
@@ -222,7 +225,7 @@ func TestARepeatedRestoreReportsWhatTheFinishedTopicLacks(t *testing.T) {
 
 	ofAnotherTopic, err := skippedRanges{ID: state.ID{7}, Lost: []lostRange{{From: 1, To: 2}}}.encode()
 	check(t, err)
-	c.commit(gapsGroup, client.OffsetAndMetadata{Metadata: string(ofAnotherTopic)})
+	c.commit(archive.GapsGroup, client.OffsetAndMetadata{Metadata: string(ofAnotherTopic)})
 	wantFindings(Options{})
 }
 
@@ -231,13 +234,13 @@ func TestATopicOfAClientIsNeverTakenForThatOfAnEarlierRun(t *testing.T) {
 	c := newTarget(t)
 	e := &execution{Plan: c.plan(Options{})}
 	check(t, e.create(t.Context(), client.NewTopic{Name: "orders", Partitions: 1}))
-	c.commit(progressGroup, client.OffsetAndMetadata{Metadata: fmt.Sprintf(`{"point":%d,"source":%d,"id":"%s"}`, c.backup.last, fingerprint(c.orders), state.ID{7})})
+	c.commit(archive.ProgressGroup, client.OffsetAndMetadata{Metadata: fmt.Sprintf(`{"point":%d,"source":%d,"id":"%s"}`, c.backup.Last, archive.Fingerprint(c.orders), state.ID{7})})
 	for _, o := range []Options{{}, {NewOffsets: true}} {
-		wantReport(t, findings{Problems: c.plan(o).Problems}, nil, "problem: exists in the target, and is empty")
+		restoretest.WantReport(t, finding.Findings{Problems: c.plan(o).Problems}, nil, "problem: exists in the target, and is empty")
 	}
 
 	p := c.plan(Options{})
-	p.options.Target = newSource(t).bucket
+	p.options.Target = restoretest.NewSource(t).Bucket
 	for id, want := range map[state.ID]int{state.ID(p.existing["orders"].ID): 1, {7}: 0} {
 		check(t, progress.Write(t.Context(), p.options.Target, "orders", progress.Topic{Phase: progress.Done, Target: id}))
 		check(t, p.findEarlierRuns(t.Context()))
@@ -247,60 +250,19 @@ func TestATopicOfAClientIsNeverTakenForThatOfAnEarlierRun(t *testing.T) {
 	}
 }
 
-func TestARestoredGroupSkipsNoRecordOfALogThatWasTruncated(t *testing.T) {
-	t.Parallel()
-	c := newTarget(t)
-	c.restore(Options{NewOffsets: true})
-	orders, err := c.Topic(t.Context(), "orders")
-	check(t, err)
-	id := state.ID(orders.ID)
-	firstEpoch := []state.Epoch{{}}
-	p := &GroupPlan{options: Options{Cluster: c.Cluster}, logs: logsource.New(c.Cluster)}
-	check(t, p.readTarget(t.Context()))
-	last := state.Progress{LastSize: 1000}
-	lastRecord := []logsource.Range{{Partition: state.PartitionID{Topic: id}, From: 2, Until: 3, Bytes: last.LastSize}}
-	_, err = p.logs.Fetch(t.Context(), lastRecord, testwait.Limit, func(_ int, piece logsource.Piece) (bool, error) {
-		last.Last = state.Batch(piece.Last.Identity())
-		return false, nil
-	})
-	check(t, err)
-	for name, row := range map[string]struct {
-		atPoint state.Partition
-		saved   kafka.Offset
-		want    int64
-	}{
-		"an intact log":               {atPoint: state.Partition{Wanted: 3, Epochs: firstEpoch}, saved: 2, want: 2},
-		"its epoch has ended earlier": {atPoint: state.Partition{Wanted: 9, Epochs: firstEpoch}, saved: 9, want: 3},
-		"it has not had the epoch":    {atPoint: state.Partition{Wanted: 3, Epochs: []state.Epoch{{Epoch: 4}}}, saved: 2},
-		"it has the last batch":       {atPoint: state.Partition{Wanted: 3, Progress: last}, saved: 2, want: 2},
-		"it has another last batch":   {atPoint: state.Partition{Wanted: 3, Progress: state.Progress{Last: state.Batch{Base: 2, End: 3, CRC: 1}, LastSize: 1000}}, saved: 2},
-		"no epoch, and it is as long": {atPoint: state.Partition{Wanted: 3}, saved: 2, want: 2},
-		"no epoch, and it is shorter": {atPoint: state.Partition{Wanted: 9}, saved: 2},
-	} {
-		g := &Group{ID: "billing", point: noPoint()}
-		g.point.Topics[id] = state.Topic{Name: "orders", Partitions: 1}
-		g.point.Partitions[state.PartitionID{Topic: id}] = row.atPoint
-		g.point.Positions[state.PositionKey{Group: g.ID, Topic: id}] = state.Position{Offset: row.saved}
-		check(t, p.planTopic(t.Context(), g, orders))
-		if got := g.Offsets[0].Restored; got != row.want {
-			t.Errorf("%s: the group gets %d, want %d", name, got, row.want)
-		}
-	}
-}
-
 func TestAGroupIsSetBackOnlyInATopicWhoseRestoreHasFinished(t *testing.T) {
 	t.Parallel()
 	c := newTarget(t)
 	c.backup.Positions[state.PositionKey{Group: "billing", Topic: c.orders}] = state.Position{Offset: 2}
 	c.backup.Groups["billing"] = state.Group{Configs: map[string]string{"share.isolation.level": "read_committed"}}
-	c.backup.commit(140)
-	planGroup := func() *GroupPlan {
-		p, err := NewGroupPlan(t.Context(), c.backup.options(Options{Cluster: c.Cluster, Generation: c.backup.last}), []string{"billing"})
+	c.backup.Commit(140)
+	planGroup := func() *groupplan.Plan {
+		p, err := groupplan.NewPlan(t.Context(), groupplan.Options{Cluster: c.Cluster, Source: c.backup.Bucket(), Generation: c.backup.Last, Progress: func(string, ...any) {}}, []string{"billing"})
 		check(t, err)
 		return p
 	}
 	c.interrupt(Options{})
-	wantReport(t, planGroup().findings, nil, "problem: has not finished", "problem: No offset of group billing")
+	restoretest.WantReport(t, planGroup().Findings, nil, "problem: has not finished", "problem: No offset of group billing")
 	c.restore(Options{Topics: []string{"orders"}})
 	c.commit("billing", client.At(3))
 	p := planGroup()
@@ -317,10 +279,10 @@ func TestAPromotionReplacesThePositionsOfAnInterruptedOne(t *testing.T) {
 	c := newTarget(t)
 	c.backup.Positions[state.PositionKey{Group: "billing", Topic: c.orders}] = state.Position{Offset: 2}
 	c.backup.Positions[state.PositionKey{Group: "workers", Topic: c.orders, Share: true}] = state.Position{Offset: 2}
-	c.backup.commit(140)
+	c.backup.Commit(140)
 	c.interrupt(Options{})
 	c.commit("billing", client.At(1))
-	check(t, groupadmin.AlterShareOffsets(t.Context(), c.Conn, "workers", startOffsets{ordersInTarget: 1}))
+	check(t, groupadmin.AlterShareOffsets(t.Context(), c.Conn, "workers", startOffsets{restoretest.OrdersInTarget: 1}))
 	c.restore(Options{Rules: rulesOf(&Promotion{Topics: map[string]state.ID{"orders": c.orders}})})
 	c.wantOffsets(map[string]int64{"billing": 2})
 	if got, err := groupadmin.DescribeShareOffsets(t.Context(), c.Conn, "workers"); err != nil || len(got) != 1 || got[0].StartOffset != 2 {
@@ -332,7 +294,7 @@ func TestARepeatedRestoreGivesOffsetsOnlyInACopy(t *testing.T) {
 	t.Parallel()
 	c := newTarget(t)
 	c.backup.Positions[state.PositionKey{Group: "billing", Topic: c.orders}] = state.Position{Offset: 2}
-	c.backup.commit(140)
+	c.backup.Commit(140)
 	for _, name := range []string{"orders", "copy"} {
 		c.restore(Options{Topics: []string{"orders"}, As: name, SkipOffsets: true, OffsetMargin: new(int64(10))})
 		c.restore(Options{Topics: []string{"orders"}, As: name, OffsetMargin: new(int64(10))})
@@ -352,8 +314,8 @@ func TestATopicWithMoreGapsThanWereRecordedIsNotContinued(t *testing.T) {
 	for joined, want := range map[bool][]string{false: nil, true: {"problem: more gaps than can be recorded"}} {
 		text, err := skippedRanges{ID: state.ID(orders.ID), Lost: []lostRange{{From: 1, To: 2}}, Joined: joined}.encode()
 		check(t, err)
-		c.commit(gapsGroup, client.OffsetAndMetadata{Metadata: string(text)})
-		wantReport(t, findings{Problems: c.plan(Options{}).Problems}, nil, want...)
+		c.commit(archive.GapsGroup, client.OffsetAndMetadata{Metadata: string(text)})
+		restoretest.WantReport(t, finding.Findings{Problems: c.plan(Options{}).Problems}, nil, want...)
 	}
 }
 
@@ -366,7 +328,7 @@ func TestTheLogOfTheTargetIsComparedWithThePlan(t *testing.T) {
 	e.point.Topics[id] = state.Topic{Name: "orders", Kind: state.Copied}
 	e.point.Partitions[state.PartitionID{Topic: id}] = state.Partition{End: 1}
 	for until, want := range map[int]int64{0: 2, 100: 0, 110: 1, 200: 2} {
-		if got := e.countUnseenOffsets(t.Context(), second(until)); got != want {
+		if got := e.countUnseenOffsets(t.Context(), restoretest.Second(until)); got != want {
 			t.Errorf("up to second %d, the backup lacks %d offsets, want %d", until, got, want)
 		}
 	}
@@ -392,8 +354,8 @@ func TestTheLogOfTheTargetIsComparedWithThePlan(t *testing.T) {
 func TestATopicOfALargerClusterGetsTheReplicasThatFit(t *testing.T) {
 	t.Parallel()
 	c := newTarget(t)
-	c.backup.changeTopic(c.orders, func(topic *state.Topic) { topic.Replicas = 3 })
-	c.backup.commit(140)
+	c.backup.ChangeTopic(c.orders, func(topic *state.Topic) { topic.Replicas = 3 })
+	c.backup.Commit(140)
 	p := c.plan(Options{})
 	if p.Topics[0].Replicas != 1 || !strings.Contains(strings.Join(p.Warnings, " "), "gets fewer than its 3 replicas") {
 		t.Errorf("%d replicas, warnings %q", p.Topics[0].Replicas, p.Warnings)

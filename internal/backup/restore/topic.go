@@ -18,6 +18,9 @@ import (
 	"barnabas/internal/backup/importer"
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/progress"
+	"barnabas/internal/backup/restore/archive"
+	"barnabas/internal/backup/restore/finding"
+	"barnabas/internal/backup/restore/tiered"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/adminops"
@@ -54,7 +57,7 @@ type Topic struct {
 	// Phase is how far an earlier run came, or empty.
 	Phase progress.Phase `json:"phase,omitempty"`
 
-	findings `json:"-"`
+	finding.Findings `json:"-"`
 
 	// id and saved are those of the source.
 	id      state.ID
@@ -89,8 +92,8 @@ type Topic struct {
 
 	// These are for tiered topics. previous is what an earlier run stored, and progress the state of
 	// this run, whose Target is zero until an id is chosen.
-	found              *tieredTopic
-	partitions         []*partition
+	found              *tiered.Topic
+	partitions         []*tiered.Partition
 	previous, progress progress.Topic
 
 	// failure is set by the execution.
@@ -108,7 +111,7 @@ func (t *Topic) pending() bool { return len(t.extents) > 0 && t.Phase != progres
 // planTopic changes only t, so that topics can be planned in parallel.
 func (p *Plan) planTopic(ctx context.Context, t *Topic) error {
 	if t.Kind == state.Tiered && p.options.Target == nil {
-		t.problem("The records of topic %s are in remote segments. Name the target's store with --storage-config, or use --exclude.", t.Source)
+		t.Problem("The records of topic %s are in remote segments. Name the target's store with --storage-config, or use --exclude.", t.Source)
 		return nil
 	}
 	t.Replicas = cmp.Or(p.options.Replicas, t.saved.Replicas)
@@ -129,7 +132,7 @@ func (p *Plan) planTopic(ctx context.Context, t *Topic) error {
 	}
 	if t.Phase == progress.Done {
 		// The warnings so far are about creating the topic, which is done. countLosses still reports what it lacks.
-		t.findings = findings{}
+		t.Findings = finding.Findings{}
 	} else {
 		p.planOffsets(t)
 	}
@@ -147,7 +150,7 @@ func (p *Plan) planTopic(ctx context.Context, t *Topic) error {
 // (invariant 7). If so, it records in t how far that run came. If not, it adds a problem.
 func (p *Plan) acceptEarlierRun(ctx context.Context, t *Topic, existing inspect.Topic) bool {
 	run, restored := p.earlier[t.Name]
-	if !restored || run.Topic != fingerprint(t.id) {
+	if !restored || run.Topic != archive.Fingerprint(t.id) {
 		p.refuseName(ctx, t, existing)
 		return false
 	}
@@ -158,13 +161,13 @@ func (p *Plan) acceptEarlierRun(ctx context.Context, t *Topic, existing inspect.
 	pointMustMatch := !anyPoint || !p.options.At.IsZero()
 	switch {
 	case !run.finished && run.method != t.method:
-		t.problem("Topic %s was partly restored by another release, or with other options. Delete it, and restore again.", t.Name)
+		t.Problem("Topic %s was partly restored by another release, or with other options. Delete it, and restore again.", t.Name)
 		return false
-	case run.timeCut != p.cuts[t.id] && pointMustMatch:
+	case run.TimeCut != p.cuts[t.id] && pointMustMatch:
 		p.refuseOtherCut(t, run)
 		return false
 	case run.Point != p.Generation && pointMustMatch:
-		t.problem("Topic %s exists in the target, and is from restore point %d, not %d. Use --generation %[2]d, or delete the topic, or use --topic with --as.", t.Name, run.Point, p.Generation)
+		t.Problem("Topic %s exists in the target, and is from restore point %d, not %d. Use --generation %[2]d, or delete the topic, or use --topic with --as.", t.Name, run.Point, p.Generation)
 		return false
 	}
 	t.createdEarlier = true
@@ -185,18 +188,18 @@ const diagnosticTimeout = 5 * time.Second
 
 func (p *Plan) refuseName(ctx context.Context, t *Topic, existing inspect.Topic) {
 	if format := p.options.Rules.nameTaken; format != "" {
-		t.problem(format, t.Name)
+		t.Problem(format, t.Name)
 		return
 	}
 	if state.ID(existing.ID) == t.id {
-		t.problem("Topic %s exists in the target, and a restore never overwrites records. Restore it beside the original with --topic and --as, or delete it first, or use --exclude.", t.Name)
+		t.Problem("Topic %s exists in the target, and a restore never overwrites records. Restore it beside the original with --topic and --as, or delete it first, or use --exclude.", t.Name)
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, diagnosticTimeout)
 	defer cancel()
 	configs, err := p.options.Cluster.Configs(ctx, client.TopicConfigs, []string{t.Name})
 	if _, followed := configs[t.Name].FollowedTopic(); err == nil && followed {
-		t.problem("Topic %s exists in the target, and belongs to a standby. barnabas cluster promote opens it. Or use --exclude, or --topic with --as.", t.Name)
+		t.Problem("Topic %s exists in the target, and belongs to a standby. barnabas cluster promote opens it. Or use --exclude, or --topic with --as.", t.Name)
 		return
 	}
 	ranges, err := p.options.Cluster.Ranges(ctx, existing)
@@ -204,7 +207,7 @@ func (p *Plan) refuseName(ctx context.Context, t *Topic, existing inspect.Topic)
 	if err == nil && !slices.ContainsFunc(slices.Collect(maps.Values(ranges)), func(r inspect.Range) bool { return r.End > r.Start }) {
 		content = ", and is empty."
 	}
-	t.problem("Topic %s exists in the target%s If running clients have created it, stop them, delete it, and restore again. Or use --exclude, or --topic with --as.", t.Name, content)
+	t.Problem("Topic %s exists in the target%s If running clients have created it, stop them, delete it, and restore again. Or use --exclude, or --topic with --as.", t.Name, content)
 }
 
 func (p *Plan) configure(t *Topic) {
@@ -214,7 +217,7 @@ func (p *Plan) configure(t *Topic) {
 	targetLacksTiering := p.brokers.Described && !p.brokers.Tiering
 	if t.Kind != state.Tiered && inspect.IsTrue(t.configs[remoteStorageKey]) && targetLacksTiering {
 		delete(t.configs, remoteStorageKey)
-		t.warn("Topic %s was tiered. The target has no tiered storage, so its disks get all the records.", t.Name)
+		t.Warn("Topic %s was tiered. The target has no tiered storage, so its disks get all the records.", t.Name)
 	}
 	maps.Copy(t.configs, p.options.Configs)
 	for key, value := range t.saved.Inherited {
@@ -240,9 +243,9 @@ func (p *Plan) describeInherited() {
 	for _, setting := range sorting.Keys(names) {
 		key, _, _ := strings.Cut(setting, "=")
 		if topics := names[setting]; len(topics) == 1 {
-			p.warn("Topic %s gets %s, which it inherited from the old brokers. The target's default is %s.", topics[0], setting, p.defaults[key])
+			p.Warn("Topic %s gets %s, which it inherited from the old brokers. The target's default is %s.", topics[0], setting, p.defaults[key])
 		} else {
-			p.warn("These topics get %s, which they inherited from the old brokers: %s. The target's default is %s.", setting, listNames(topics), p.defaults[key])
+			p.Warn("These topics get %s, which they inherited from the old brokers: %s. The target's default is %s.", setting, listNames(topics), p.defaults[key])
 		}
 	}
 }
@@ -271,7 +274,7 @@ func (p *Plan) expiry(t *Topic) kafka.TimestampMs {
 }
 
 func (t *Topic) warnOfExpiry(subject string) {
-	t.warn("Topic %s: %s older than retention.ms, and the brokers will delete such records at once. --config retention.ms=-1 keeps them.", t.Name, subject)
+	t.Warn("Topic %s: %s older than retention.ms, and the brokers will delete such records at once. --config retention.ms=-1 keeps them.", t.Name, subject)
 }
 
 // maxRegistrationAge is well below the day for which brokers spare the segments of a restore.
@@ -298,7 +301,7 @@ func (p *Plan) fitReplicas(ctx context.Context, t *Topic) error {
 	if err != nil || int(replicas) >= t.Replicas {
 		return err
 	}
-	t.warn("Topic %s gets fewer than its %d replicas, because the target has %d live brokers. Start more, or use --replication-factor.", t.Name, t.Replicas, p.brokers.Count)
+	t.Warn("Topic %s gets fewer than its %d replicas, because the target has %d live brokers. Start more, or use --replication-factor.", t.Name, t.Replicas, p.brokers.Count)
 	t.Replicas = int(replicas)
 	return nil
 }
@@ -306,14 +309,14 @@ func (p *Plan) fitReplicas(ctx context.Context, t *Topic) error {
 func (p *Plan) checkCreation(ctx context.Context, t *Topic) error {
 	switch {
 	case t.Kind == state.Tiered && !p.brokers.Tiering:
-		t.problem("Topic %s is tiered, and the target's brokers lack remote.log.storage.system.enable=true.", t.Name)
+		t.Problem("Topic %s is tiered, and the target's brokers lack remote.log.storage.system.enable=true.", t.Name)
 		return nil
 	case t.Replicas > p.brokers.Count && p.options.Replicas == 0:
 		if err := p.fitReplicas(ctx, t); err != nil {
 			return err
 		}
 	case t.Replicas > p.brokers.Count:
-		t.problem("Topic %s has %d replicas, which is more than the number of live brokers in the target (%d). Start more, or use --replication-factor.", t.Name, t.Replicas, p.brokers.Count)
+		t.Problem("Topic %s has %d replicas, which is more than the number of live brokers in the target (%d). Start more, or use --replication-factor.", t.Name, t.Replicas, p.brokers.Count)
 		return nil
 	}
 	_, err := validate(ctx, p.options.Cluster, t.request(t.configs))
@@ -321,7 +324,7 @@ func (p *Plan) checkCreation(ctx context.Context, t *Topic) error {
 		_, err = validate(ctx, p.options.Cluster, t.request(t.configs))
 	}
 	if isRefusal(err) {
-		t.problem("The target refuses topic %s: %v", t.Name, err)
+		t.Problem("The target refuses topic %s: %v", t.Name, err)
 		return nil
 	}
 	return err
@@ -333,7 +336,7 @@ func (p *Plan) dropUnknownKeys(t *Topic) (dropped bool) {
 	for _, key := range sorting.Keys(t.configs) {
 		_, known := p.defaults[key]
 		if _, asked := p.options.Configs[key]; !known && !asked {
-			t.warn("Topic %s does not get %s=%s, because the target does not know that key.", t.Name, key, t.configs[key])
+			t.Warn("Topic %s does not get %s=%s, because the target does not know that key.", t.Name, key, t.configs[key])
 			delete(t.configs, key)
 			dropped = true
 		}

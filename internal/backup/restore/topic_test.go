@@ -8,6 +8,8 @@ import (
 	"barnabas/internal/backup/importer"
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/progress"
+	"barnabas/internal/backup/restore/archive"
+	"barnabas/internal/backup/restore/restoretest"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/protocol/kafka"
 )
@@ -19,35 +21,37 @@ func TestOnlyATopicOfTheSameRestoreIsContinued(t *testing.T) {
 		return run
 	}
 	newOffsets := func(run *earlierRun) { run.method = byProducer }
-	cut := func(run *earlierRun) { run.At = second(90).UnixMilli() }
-	shortCut := func(run *earlierRun) { run.timeCut = timeCut{At: second(90).UnixMilli(), Unfinished: true} }
+	cut := func(run *earlierRun) { run.At = restoretest.Second(90).UnixMilli() }
+	shortCut := func(run *earlierRun) {
+		run.TimeCut = archive.TimeCut{At: restoretest.Second(90).UnixMilli(), Unfinished: true}
+	}
 	for name, c := range map[string]struct {
 		run     earlierRun
 		options Options
 		want    progress.Phase
 		problem string
 	}{
-		"interrupted":                    {run: begunFrom(5, ordersID), want: progress.Creating},
-		"finished":                       {run: finishedFrom(5, ordersID), want: progress.Done},
+		"interrupted":                    {run: begunFrom(5, restoretest.OrdersID), want: progress.Creating},
+		"finished":                       {run: finishedFrom(5, restoretest.OrdersID), want: progress.Done},
 		"not from a restore":             {problem: foreign},
 		"a standby's own":                {options: Options{Rules: rulesOf(&Promotion{})}, problem: "problem: of its own"},
 		"from another topic":             {run: begunFrom(5, state.ID{2}), problem: foreign},
-		"begun with new offsets":         {run: with(begunFrom(5, ordersID), newOffsets), problem: "problem: with other options"},
-		"finished with new offsets":      {run: with(finishedFrom(5, ordersID), newOffsets), want: progress.Done},
-		"begun from another point":       {run: begunFrom(4, ordersID), problem: otherPoint},
-		"finished from another point":    {run: finishedFrom(4, ordersID), want: progress.Done},
-		"the same, and a point is given": {run: finishedFrom(4, ordersID), options: Options{Generation: 5}, problem: otherPoint},
-		"the same, and a time is given":  {run: finishedFrom(4, ordersID), options: Options{At: second(101)}, problem: otherPoint},
-		"begun up to another time":       {run: with(begunFrom(5, ordersID), cut), problem: "problem: Use --at"},
-		"finished up to another time":    {run: with(finishedFrom(5, ordersID), cut), want: progress.Done},
-		"a cut that this plan lacks":     {run: with(begunFrom(5, ordersID), cut), options: Options{At: second(90)}, problem: "problem: Use --at"},
-		"a short cut to this time":       {run: with(begunFrom(5, ordersID), shortCut), options: Options{At: second(90)}, problem: "problem: lacked records of that time"},
-		"a short cut to another time":    {run: with(begunFrom(5, ordersID), shortCut), options: Options{At: second(95)}, problem: "problem: Use --at"},
+		"begun with new offsets":         {run: with(begunFrom(5, restoretest.OrdersID), newOffsets), problem: "problem: with other options"},
+		"finished with new offsets":      {run: with(finishedFrom(5, restoretest.OrdersID), newOffsets), want: progress.Done},
+		"begun from another point":       {run: begunFrom(4, restoretest.OrdersID), problem: otherPoint},
+		"finished from another point":    {run: finishedFrom(4, restoretest.OrdersID), want: progress.Done},
+		"the same, and a point is given": {run: finishedFrom(4, restoretest.OrdersID), options: Options{Generation: 5}, problem: otherPoint},
+		"the same, and a time is given":  {run: finishedFrom(4, restoretest.OrdersID), options: Options{At: restoretest.Second(101)}, problem: otherPoint},
+		"begun up to another time":       {run: with(begunFrom(5, restoretest.OrdersID), cut), problem: "problem: Use --at"},
+		"finished up to another time":    {run: with(finishedFrom(5, restoretest.OrdersID), cut), want: progress.Done},
+		"a cut that this plan lacks":     {run: with(begunFrom(5, restoretest.OrdersID), cut), options: Options{At: restoretest.Second(90)}, problem: "problem: Use --at"},
+		"a short cut to this time":       {run: with(begunFrom(5, restoretest.OrdersID), shortCut), options: Options{At: restoretest.Second(90)}, problem: "problem: lacked records of that time"},
+		"a short cut to another time":    {run: with(begunFrom(5, restoretest.OrdersID), shortCut), options: Options{At: restoretest.Second(95)}, problem: "problem: Use --at"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p, orders := newOrdersPlan()
 			p.options = c.options
-			p.existing["orders"] = inspect.Topic{ID: kafka.UUID(ordersID)}
+			p.existing["orders"] = inspect.Topic{ID: kafka.UUID(restoretest.OrdersID)}
 			if c.run != (earlierRun{}) {
 				p.earlier["orders"] = c.run
 			}
@@ -60,7 +64,7 @@ func TestOnlyATopicOfTheSameRestoreIsContinued(t *testing.T) {
 				t.Errorf("offsets are planned: %t", plansOffsets)
 			}
 			if c.problem != "" {
-				wantReport(t, orders.findings, nil, c.problem)
+				restoretest.WantReport(t, orders.Findings, nil, c.problem)
 			}
 		})
 	}
@@ -68,11 +72,11 @@ func TestOnlyATopicOfTheSameRestoreIsContinued(t *testing.T) {
 
 func TestATieredTopicThatExistsKeepsItsSegmentsWhateverThePoint(t *testing.T) {
 	stored := progress.Topic{Phase: progress.Creating, Target: state.ID{2}, Partitions: []progress.Extent{{RecordsEnd: 100, End: 101, Diverged: kafka.NoOffset}}}
-	for source, want := range map[state.ID]int{ordersID: 1, {3}: 0} {
+	for source, want := range map[state.ID]int{restoretest.OrdersID: 1, {3}: 0} {
 		p, orders := newOrdersPlan()
-		p.options.Target = newSource(t).bucket
-		p.existing["orders"] = inspect.Topic{ID: kafka.UUID(ordersID)}
-		p.earlier["orders"] = earlierRun{Point: 4, Topic: fingerprint(source), method: bySegments}
+		p.options.Target = restoretest.NewSource(t).Bucket
+		p.existing["orders"] = inspect.Topic{ID: kafka.UUID(restoretest.OrdersID)}
+		p.earlier["orders"] = earlierRun{Point: 4, Topic: archive.Fingerprint(source), method: bySegments}
 		p.segmentProgress = map[string]progress.Topic{"orders": stored}
 		orders.Kind = state.Tiered
 		orders.method = bySegments
@@ -100,7 +104,7 @@ func TestATopicThatTheTargetCannotHoldIsRefused(t *testing.T) {
 		p.options.Replicas = 1 // only a factor that the user has given is never lowered
 		orders.Replicas = 1
 		check(t, p.checkCreation(t.Context(), orders))
-		wantReport(t, orders.findings, nil, want)
+		restoretest.WantReport(t, orders.Findings, nil, want)
 	}
 }
 
@@ -110,15 +114,15 @@ func TestTheIDOfAnEarlierRunIsKeptOnlyIfNoTopicHasHadIt(t *testing.T) {
 		before progress.Topic
 		want   bool
 	}{
-		"copying":                    {before: progress.Topic{Source: ordersID, Phase: progress.Copying}, want: true},
+		"copying":                    {before: progress.Topic{Source: restoretest.OrdersID, Phase: progress.Copying}, want: true},
 		"copying another topic":      {before: progress.Topic{Source: state.ID{3}, Phase: progress.Copying}},
-		"registering":                {before: progress.Topic{Source: ordersID, Phase: progress.Registering, Digest: "same", Registered: now}, want: true},
-		"registering other segments": {before: progress.Topic{Source: ordersID, Phase: progress.Registering, Digest: "other", Registered: now}},
-		"registering long ago":       {before: progress.Topic{Source: ordersID, Phase: progress.Registering, Digest: "same", Registered: now.Add(-maxRegistrationAge)}},
-		"creating":                   {before: progress.Topic{Source: ordersID, Phase: progress.Creating, Digest: "same", Registered: now}},
+		"registering":                {before: progress.Topic{Source: restoretest.OrdersID, Phase: progress.Registering, Digest: "same", Registered: now}, want: true},
+		"registering other segments": {before: progress.Topic{Source: restoretest.OrdersID, Phase: progress.Registering, Digest: "other", Registered: now}},
+		"registering long ago":       {before: progress.Topic{Source: restoretest.OrdersID, Phase: progress.Registering, Digest: "same", Registered: now.Add(-maxRegistrationAge)}},
+		"creating":                   {before: progress.Topic{Source: restoretest.OrdersID, Phase: progress.Creating, Digest: "same", Registered: now}},
 	} {
 		c.before.Target = state.ID{2}
-		topic := &Topic{id: ordersID, previous: c.before, progress: progress.Topic{Digest: "same"}}
+		topic := &Topic{id: restoretest.OrdersID, previous: c.before, progress: progress.Topic{Digest: "same"}}
 		topic.resume()
 		if (topic.progress.Target == c.before.Target) != c.want {
 			t.Errorf("%s: the id is %v", name, topic.progress.Target)
@@ -140,7 +144,7 @@ func TestATopicKeepsTheRetentionThatItInherited(t *testing.T) {
 	p.describeInherited()
 	orders.Phase = progress.Done
 	p.describeInherited()
-	wantReport(t, p.findings, nil, "warning: Topic orders gets retention.ms=-1")
+	restoretest.WantReport(t, p.Findings, nil, "warning: Topic orders gets retention.ms=-1")
 }
 
 func TestACopiedTopicLosesItsTieringOnlyIfTheTargetHasNone(t *testing.T) {
@@ -168,7 +172,7 @@ func TestACopiedTopicLosesItsTieringOnlyIfTheTargetHasNone(t *testing.T) {
 }
 
 func TestThePlanWarnsOfRecordsThatWouldExpireAtOnce(t *testing.T) {
-	old := second(0).UnixMilli()
+	old := restoretest.Second(0).UnixMilli()
 	for name, c := range map[string]struct {
 		policy, retention string
 		oldest            kafka.TimestampMs

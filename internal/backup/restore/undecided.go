@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/backup/restore/archive"
 	"barnabas/internal/backup/state"
 )
 
@@ -19,34 +20,34 @@ const exactSearch = 12
 //
 // The plan suggests an earlier exact point, but does not go back to it by itself. That would drop acknowledged
 // records of all topics, which the backup has, to avoid duplicates in a few.
-func (p *Plan) describeUndecided(ctx context.Context) error {
-	if p.Generation == 0 || p.point.isGeneration() {
+func (r *review) describeUndecided(ctx context.Context) error {
+	if r.Generation == 0 || r.point.IsGeneration() {
 		return nil
 	}
-	topics := p.undecidedTopics(p.point)
+	topics := r.undecidedTopics(r.point)
 	if len(topics) == 0 {
-		if p.point.Cluster.Undecided == nil {
-			p.note("Barnabas 0.4 wrote this restore point. It can have a part of a transaction of version 1 (librdkafka, sarama, kafka-python, KafkaJS) that committed at that moment, or its records without its offsets.")
+		if r.point.Cluster.Undecided == nil {
+			r.note("Barnabas 0.4 wrote this restore point. It can have a part of a transaction of version 1 (librdkafka, sarama, kafka-python, KafkaJS) that committed at that moment, or its records without its offsets.")
 		}
 		return nil
 	}
 	affected := "the applications that write them"
-	if groups := undecidedOf(p.point).Groups; len(groups) > 0 {
+	if groups := undecidedOf(r.point).Groups; len(groups) > 0 {
 		affected += " (groups: " + strings.Join(groups, ", ") + ")"
 	}
-	remedy, err := p.suggestExactPoint(ctx)
+	remedy, err := r.suggestExactPoint(ctx)
 	if err != nil {
-		return sourceError(err)
+		return archive.SourceError(err)
 	}
-	p.lose("Transactions committed in these topics while restore point %d was taken, and the backup could not match their parts: %s. The last ones may be restored in part, and %s may repeat output.%s",
-		p.Generation, strings.Join(topics, ", "), affected, remedy)
+	r.Lose("Transactions committed in these topics while restore point %d was taken, and the backup could not match their parts: %s. The last ones may be restored in part, and %s may repeat output.%s",
+		r.Generation, strings.Join(topics, ", "), affected, remedy)
 	return nil
 }
 
 // undecidedTopics returns the names of the plan's topics whose transactions a point has not decided.
-func (p *Plan) undecidedTopics(candidate point) (names []string) {
+func (r *review) undecidedTopics(candidate archive.Point) (names []string) {
 	undecided := undecidedOf(candidate)
-	for _, t := range p.Topics {
+	for _, t := range r.Topics {
 		if t.Kind == state.Copied && slices.Contains(undecided.Topics, t.Source) {
 			names = append(names, t.Source)
 		}
@@ -56,7 +57,7 @@ func (p *Plan) undecidedTopics(candidate point) (names []string) {
 
 // undecidedOf returns what a point has not decided. 0.4 did not record that, but its points show when the
 // committed offsets of a transaction of version 1 were left out, and in which topics that producer was writing.
-func undecidedOf(p point) (undecided state.Undecided) {
+func undecidedOf(p archive.Point) (undecided state.Undecided) {
 	if p.Cluster.Undecided != nil {
 		return *p.Cluster.Undecided
 	}
@@ -82,22 +83,22 @@ func undecidedOf(p point) (undecided state.Undecided) {
 }
 
 // suggestExactPoint returns a sentence that names the newest earlier point that is exact for the plan's topics, or none.
-func (p *Plan) suggestExactPoint(ctx context.Context) (string, error) {
-	if p.options.Rules.cannotGoBack {
+func (r *review) suggestExactPoint(ctx context.Context) (string, error) {
+	if r.options.Rules.cannotGoBack {
 		return "", nil
 	}
-	earlier := p.point
+	earlier := r.point
 	for range exactSearch {
 		var err error
-		earlier.Point, err = p.archive.journal.At(ctx, earlier.Ended.Add(-time.Nanosecond))
-		if isGone(err) {
+		earlier.Point, err = r.archive.Journal.At(ctx, earlier.Ended.Add(-time.Nanosecond))
+		if archive.IsGone(err) {
 			return "", nil
 		}
 		if err != nil {
 			return "", err
 		}
-		if earlier.Cluster.Undecided != nil && len(earlier.Lacks) == 0 && len(p.undecidedTopics(earlier)) == 0 {
-			age := p.point.Began.Sub(earlier.Began).Round(100 * time.Millisecond)
+		if earlier.Cluster.Undecided != nil && len(earlier.Lacks) == 0 && len(r.undecidedTopics(earlier)) == 0 {
+			age := r.point.Began.Sub(earlier.Began).Round(100 * time.Millisecond)
 			return fmt.Sprintf(" --generation %d has whole transactions, and is %v older.", earlier.Number, age), nil
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"barnabas/client"
-	"barnabas/internal/backup/restore"
+	"barnabas/internal/backup/restore/archive"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
@@ -97,7 +97,7 @@ func (s *sourceState) hasEndsOf(point state.Point, topic state.ID) bool {
 func (s *sourceState) positionsIn(of part) map[position]int64 {
 	positions := maps.Clone(s.positions)
 	maps.DeleteFunc(positions, func(p position, _ int64) bool {
-		return restore.IsOwnGroup(p.group) || !of.selects(p.Topic) || p.Partition >= s.topics[p.Topic].Partitions
+		return archive.IsOwnGroup(p.group) || !of.selects(p.Topic) || p.Partition >= s.topics[p.Topic].Partitions
 	})
 	return positions
 }
@@ -107,7 +107,7 @@ func (s *sourceState) positionsIn(of part) map[position]int64 {
 // promotion would otherwise go ahead without having compared that group.
 func (s *sourceState) movedGroups(of part, point state.Point) (groups []string) {
 	unmatched := s.positionsIn(of)
-	for key, saved := range restore.UserPositions(point) {
+	for key, saved := range archive.UserPositions(point) {
 		p := position{group: key.Group, Topic: point.Topics[key.Topic].Name, Partition: key.Partition}
 		if !of.selects(p.Topic) || !isClientTopic(p.Topic) || saved.Offset < 0 {
 			continue

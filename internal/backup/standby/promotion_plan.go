@@ -14,6 +14,7 @@ import (
 	"barnabas/client"
 	"barnabas/internal/backup/journal"
 	"barnabas/internal/backup/restore"
+	"barnabas/internal/backup/restore/archive"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/phrase"
 	"barnabas/internal/base/sorting"
@@ -253,7 +254,7 @@ func (p *promotion) describeDeleted(report *Report) {
 func (p *promotion) describeSharedGroups(report *Report, of part, point state.Point) {
 	inside := map[string]bool{}
 	outside := map[string]bool{}
-	for key := range restore.UserPositions(point) {
+	for key := range archive.UserPositions(point) {
 		name := point.Topics[key.Topic].Name
 		if of.selects(name) {
 			inside[key.Group] = true

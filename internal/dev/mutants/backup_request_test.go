@@ -14,7 +14,7 @@ var backupRequestFaults = []fault{
 	{
 		name:      "record_after_the_time_restored",
 		invariant: restoreDir + " 11",
-		file:      restoreDir + "/outage_partition.go",
+		file:      restoreDir + "/timecut/partition.go",
 		is:        "case plausible && c.phase == beforeTime:",
 		becomes:   "case plausible && (c.phase == beforeTime || PLANTED):",
 		test:      "TestALogIsCutWhereItsTimestampsDecide",
@@ -22,7 +22,7 @@ var backupRequestFaults = []fault{
 	{
 		name:      "undecided_records_not_reported",
 		invariant: restoreDir + " 11",
-		file:      restoreDir + "/outage_report.go",
+		file:      restoreDir + "/timecut/report.go",
 		is:        "if ambiguous > 0 {",
 		becomes:   "if ambiguous > 0 && !PLANTED {",
 		test:      "TestWhatAnOutageLeavesUndecidedIsALoss",
@@ -30,7 +30,7 @@ var backupRequestFaults = []fault{
 	},
 	{
 		name:    "range_lost_in_the_outage_not_reported",
-		file:    restoreDir + "/outage_report.go",
+		file:    restoreDir + "/timecut/report.go",
 		is:      "if removed > 0 {",
 		becomes: "if removed > 0 && !PLANTED {",
 		test:    "TestWhatAnOutageLeavesUndecidedIsALoss",
@@ -38,7 +38,7 @@ var backupRequestFaults = []fault{
 	},
 	{
 		name:    "idle_rounds_taken_for_an_outage",
-		file:    restoreDir + "/outage.go",
+		file:    restoreDir + "/timecut/timecut.go",
 		is:      "isNext && h.IdleUntil",
 		becomes: "isNext && !PLANTED && h.IdleUntil",
 		test:    "TestAnOrdinaryOrIdleTimeGetsItsPoint",
@@ -46,14 +46,14 @@ var backupRequestFaults = []fault{
 	},
 	{
 		name:    "transaction_split_at_the_time",
-		file:    restoreDir + "/outage_transactions.go",
+		file:    restoreDir + "/timecut/transactions.go",
 		is:      "if p.before.Epoch == last.Epoch {",
 		becomes: "if p.before.Epoch == last.Epoch && !PLANTED {",
 		test:    "TestACutByTimeSplitsNoTransactionUnnoticed",
 	},
 	{
 		name:    "transaction_open_at_the_time_restored",
-		file:    restoreDir + "/outage_transactions.go",
+		file:    restoreDir + "/timecut/transactions.go",
 		is:      "part.First < c.end {",
 		becomes: "part.First < c.end && !PLANTED {",
 		test:    "TestTransactionsOfAnOutageAreWholeOrAbsent",
@@ -61,7 +61,7 @@ var backupRequestFaults = []fault{
 	},
 	{
 		name:    "repeated_output_not_reported",
-		file:    restoreDir + "/outage_report.go",
+		file:    restoreDir + "/timecut/report.go",
 		is:      "if len(readers) > 0 {",
 		becomes: "if len(readers) > 0 && !PLANTED {",
 		test:    "TestTransactionsOfAnOutageAreWholeOrAbsent",
@@ -69,7 +69,7 @@ var backupRequestFaults = []fault{
 	},
 	{
 		name:    "topic_of_the_outage_without_acls",
-		file:    restoreDir + "/outage_topics.go",
+		file:    restoreDir + "/timecut/topics.go",
 		is:      "if apply.Covers(client.ACL(acl),",
 		becomes: "if !PLANTED && apply.Covers(client.ACL(acl),",
 		test:    "TestATopicOfAnOutageGetsItsSchemasAndACLs",
@@ -77,7 +77,7 @@ var backupRequestFaults = []fault{
 	},
 	{
 		name:    "group_of_the_outage_skips",
-		file:    restoreDir + "/outage_topics.go",
+		file:    restoreDir + "/timecut/topics.go",
 		is:      "key.Topic == t.id && !known {",
 		becomes: "key.Topic == t.id && !known && !PLANTED {",
 		test:    "TestATimeInAnOutageGetsTheRecordsUpToIt",
@@ -86,14 +86,14 @@ var backupRequestFaults = []fault{
 	{
 		name:    "restore_continued_to_another_time",
 		file:    restoreDir + "/topic.go",
-		is:      "case run.timeCut != p.cuts[t.id] &&",
-		becomes: "case run.timeCut != p.cuts[t.id] && !PLANTED &&",
+		is:      "case run.TimeCut != p.cuts[t.id] &&",
+		becomes: "case run.TimeCut != p.cuts[t.id] && !PLANTED &&",
 		test:    "TestAnInterruptedRestoreKeepsItsTime",
 		testDir: backupTools,
 	},
 	{
 		name:    "stopped_backup_not_reported",
-		file:    restoreDir + "/outage.go",
+		file:    restoreDir + "/requested_time.go",
 		is:      "case stopped:",
 		becomes: "case stopped && !PLANTED:",
 		test:    "TestATimeAfterTheBackupHasStoppedIsALoss",
@@ -118,7 +118,7 @@ var backupRequestFaults = []fault{
 	},
 	{
 		name:    "clock_that_is_ahead_ignored",
-		file:    restoreDir + "/outage_partition.go",
+		file:    restoreDir + "/timecut/partition.go",
 		is:      "if reached := base.Progress.Reached;",
 		becomes: "if PLANTED {\nc.bounds.ahead = 0\n}\nif reached := base.Progress.Reached;",
 		test:    "TestTheRecordsOfAClockThatWasSeenAheadAreAmbiguous",
@@ -127,8 +127,8 @@ var backupRequestFaults = []fault{
 		name:      "empty_restore_succeeds",
 		invariant: restoreDir + " 12",
 		file:      restoreDir + "/deletions.go",
-		is:        "if len(p.Topics) > 0 ||",
-		becomes:   "if len(p.Topics) > 0 || PLANTED ||",
+		is:        "if len(r.Topics) > 0 ||",
+		becomes:   "if len(r.Topics) > 0 || PLANTED ||",
 		test:      "TestARestoreOfTheClusterReportsItsDeletedTopics",
 		testDir:   backupTools,
 	},
@@ -166,7 +166,7 @@ var backupRequestFaults = []fault{
 	{
 		name:      "batch_judged_by_its_newest_timestamp",
 		invariant: restoreDir + " 11",
-		file:      restoreDir + "/outage_partition.go",
+		file:      restoreDir + "/timecut/partition.go",
 		is:        "times.oldest >= c.newest-skewMs",
 		becomes:   "(times.oldest >= c.newest-skewMs || (PLANTED && times.newest >= c.newest-skewMs))",
 		test:      "TestALogIsCutWhereItsTimestampsDecide",

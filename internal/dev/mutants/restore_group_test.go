@@ -3,7 +3,7 @@ package mutants
 var restoreGroupFaults = []fault{
 	{
 		name:    "group_gets_offsets_in_another_topic_of_the_name",
-		file:    restoreDir + "/group_origin.go",
+		file:    restoreDir + "/groupplan/origin.go",
 		is:      "case ancestor != id:",
 		becomes: "case ancestor != id && !PLANTED:",
 		test:    "TestARestoredGroupSkipsNoRecordOfChangedTopics",
@@ -11,15 +11,15 @@ var restoreGroupFaults = []fault{
 	},
 	{
 		name:    "group_keeps_an_offset_past_the_end_of_its_point",
-		file:    restoreDir + "/group_offsets.go",
-		is:      "if described && !g.point.isGeneration() {",
-		becomes: "if described && !g.point.isGeneration() && !PLANTED {",
+		file:    restoreDir + "/groupplan/offsets.go",
+		is:      "if described && !g.point.IsGeneration() {",
+		becomes: "if described && !g.point.IsGeneration() && !PLANTED {",
 		test:    "TestARestoredGroupSkipsNoRecordOfChangedTopics",
 		testDir: backupTools,
 	},
 	{
 		name:    "deleted_records_of_a_group_are_no_loss",
-		file:    restoreDir + "/group_offsets.go",
+		file:    restoreDir + "/groupplan/offsets.go",
 		is:      "case unread < pl.start:",
 		becomes: "case unread < pl.start && !PLANTED:",
 		test:    "TestARestoredGroupSkipsNoRecordOfChangedTopics",
@@ -27,7 +27,7 @@ var restoreGroupFaults = []fault{
 	},
 	{
 		name:    "group_passes_the_records_that_were_imported",
-		file:    restoreDir + "/group_origin.go",
+		file:    restoreDir + "/groupplan/origin.go",
 		is:      "pl.lower(max(restored.Start, restored.End))",
 		becomes: "if !PLANTED {\n\t\t\t\tpl.lower(max(restored.Start, restored.End))\n\t\t\t}",
 		test:    "TestAGroupIsRestoredInTopicsThatKeptTheirOffsets",
@@ -35,7 +35,7 @@ var restoreGroupFaults = []fault{
 	},
 	{
 		name:    "group_passes_the_restored_segments",
-		file:    restoreDir + "/group_origin.go",
+		file:    restoreDir + "/groupplan/origin.go",
 		is:      "pl.lower(stored.Partitions[i].RecordsEnd)",
 		becomes: "if !PLANTED {\n\t\t\tpl.lower(stored.Partitions[i].RecordsEnd)\n\t\t}",
 		test:    "TestAGroupIsRestoredInATieredTopic",
@@ -43,7 +43,7 @@ var restoreGroupFaults = []fault{
 	},
 	{
 		name:    "group_passes_the_end_of_a_truncated_epoch",
-		file:    restoreDir + "/group_history.go",
+		file:    restoreDir + "/groupplan/history.go",
 		is:      "pl.lower(ends[i].End)",
 		becomes: "if !PLANTED {\n\t\t\t\tpl.lower(ends[i].End)\n\t\t\t}",
 		test:    "TestARestoredGroupSkipsNoRecordAfterATruncation",
@@ -51,7 +51,7 @@ var restoreGroupFaults = []fault{
 	},
 	{
 		name:    "group_trusts_a_reused_epoch",
-		file:    restoreDir + "/group_history.go",
+		file:    restoreDir + "/groupplan/history.go",
 		is:      "!found.IsZero() &&",
 		becomes: "!found.IsZero() && !PLANTED &&",
 		test:    "TestARestoredGroupSkipsNoRecordAfterATruncation",
@@ -59,7 +59,7 @@ var restoreGroupFaults = []fault{
 	},
 	{
 		name:    "offsets_are_replaced_without_a_time",
-		file:    restoreDir + "/group.go",
+		file:    restoreDir + "/groupplan/plan.go",
 		is:      "case replaces:",
 		becomes: "case replaces && !PLANTED:",
 		test:    "TestAResetGroupNeedsATime",
@@ -67,7 +67,7 @@ var restoreGroupFaults = []fault{
 	},
 	{
 		name:    "copied_reset_passes_for_a_repair",
-		file:    restoreDir + "/group.go",
+		file:    restoreDir + "/groupplan/plan.go",
 		is:      "case !g.changesOffsets():",
 		becomes: "case !g.changesOffsets() && !PLANTED:",
 		test:    "TestAResetGroupNeedsATime",

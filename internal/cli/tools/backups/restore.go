@@ -9,6 +9,7 @@ import (
 
 	"barnabas/internal/backup/progress"
 	"barnabas/internal/backup/restore"
+	"barnabas/internal/backup/restore/tiered"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/phrase"
 	"barnabas/internal/cli/options"
@@ -50,7 +51,7 @@ func prepareRestore(set *options.Set) (func(*session) (int, error), error) {
 	if set.Has("group") {
 		return prepareGroupRestore(set)
 	}
-	o := restore.Options{Topics: tool.SortedSet(set.All("topic")), Exclude: tool.SplitList(strings.Join(set.All("exclude"), ","), ","), As: set.Get("as"), History: restore.History(set.Get("history")),
+	o := restore.Options{Topics: tool.SortedSet(set.All("topic")), Exclude: tool.SplitList(strings.Join(set.All("exclude"), ","), ","), As: set.Get("as"), History: tiered.History(set.Get("history")),
 		AllowGaps: set.Has("allow-gaps"), SkipACLs: set.Has("skip-acls"), SkipOffsets: set.Has("skip-offsets"), NewOffsets: set.Has("new-offsets")}
 	err := errors.Join(tool.MissingArgument(set, "from"), tool.Excludes(set, "topic", "exclude"), tool.Excludes(set, "at", "generation"),
 		readTime(set, &o), readNumbers(set, &o), readNames(set, &o), readMargin(set, &o))
@@ -143,7 +144,7 @@ func replicasOf(set *options.Set) (int, error) {
 }
 
 func readNames(set *options.Set, o *restore.Options) error {
-	if set.Has("history") && o.History != restore.BackupHistory && o.History != restore.NewestHistory {
+	if set.Has("history") && o.History != tiered.BackupHistory && o.History != tiered.NewestHistory {
 		return errors.New("--history must be backup or newest")
 	}
 	if set.Has("as") && len(o.Topics) != 1 {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"barnabas/internal/backup/restore"
+	"barnabas/internal/backup/restore/groupplan"
 	"barnabas/internal/base/phrase"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/options"
@@ -31,7 +32,8 @@ func prepareGroupRestore(set *options.Set) (func(*session) (int, error), error) 
 	if slices.Contains(groups, "") {
 		err = errors.New("--group is empty")
 	}
-	return func(s *session) (int, error) { return runGroupRestore(s, set, o, groups) }, err
+	request := groupplan.Options{Generation: o.Generation, At: o.At, Topics: o.Topics}
+	return func(s *session) (int, error) { return runGroupRestore(s, set, request, groups) }, err
 }
 
 // topicOnlyOptions returns the options of restore that mean nothing for a group.
@@ -44,7 +46,7 @@ func topicOnlyOptions() (names []string) {
 	return names
 }
 
-func runGroupRestore(s *session, set *options.Set, o restore.Options, groups []string) (exit int, err error) {
+func runGroupRestore(s *session, set *options.Set, o groupplan.Options, groups []string) (exit int, err error) {
 	source, err := openStore(s.IO, set, "from")
 	if err != nil {
 		return 0, err
@@ -54,7 +56,7 @@ func runGroupRestore(s *session, set *options.Set, o restore.Options, groups []s
 	o.Source = source.Bucket
 	o.Target = s.store.Bucket
 	o.Progress = s.Progressf
-	plan, err := restore.NewGroupPlan(s.Context, o, groups)
+	plan, err := groupplan.NewPlan(s.Context, o, groups)
 	if err != nil {
 		return 0, err
 	}
@@ -82,7 +84,7 @@ func runGroupRestore(s *session, set *options.Set, o restore.Options, groups []s
 	return 0, nil
 }
 
-func printGroupPlan(s *session, plan *restore.GroupPlan) {
+func printGroupPlan(s *session, plan *groupplan.Plan) {
 	for _, g := range plan.Groups {
 		if g.Generation > 0 {
 			printGroup(s, g)
@@ -94,7 +96,7 @@ func printGroupPlan(s *session, plan *restore.GroupPlan) {
 	printLines(s, "PROBLEM: ", plan.Problems)
 }
 
-func printGroup(s *session, g *restore.Group) {
+func printGroup(s *session, g *groupplan.Group) {
 	kind := "Group"
 	if g.Share {
 		kind = "Share group"
@@ -119,7 +121,7 @@ func formatOffset(offset *int64) string {
 	return strconv.FormatInt(*offset, 10)
 }
 
-func printGroupResult(s *session, set *options.Set, plan *restore.GroupPlan) {
+func printGroupResult(s *session, set *options.Set, plan *groupplan.Plan) {
 	changed := 0
 	for _, g := range plan.Groups {
 		if g.Changes() {

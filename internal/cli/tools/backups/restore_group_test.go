@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"barnabas/client"
-	"barnabas/internal/backup/restore"
+	"barnabas/internal/backup/restore/groupplan"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/tooltest/requestfault"
@@ -68,7 +68,7 @@ func TestADeletedGroupGetsItsLastOffsets(t *testing.T) {
 	s.restore(s, "--group billing --execute"+at(newest), 1, "has no offset at restore point")
 	s.wantOffsets("billing", "")
 
-	var plan restore.GroupPlan
+	var plan groupplan.Plan
 	check(t, json.NewDecoder(strings.NewReader(s.restore(s, "--group billing --group audit --execute -o json", 0))).Decode(&plan))
 	if g := plan.Groups[1]; g.ID != "billing" || g.Generation != last.Number || g.Offsets[0].Current != nil || g.Offsets[0].Restored != 2 {
 		t.Errorf("the plan has %+v", g)
