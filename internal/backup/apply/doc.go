@@ -1,3 +1,3 @@
-// Package apply makes the changes that a restore and a standby both make in a cluster: it creates and deletes ACLs,
-// sets quotas, and raises log starts. Its callers decide what is wanted. Package importer appends their batches.
+// Package apply makes the changes that a restore and a standby both make in a cluster: it imports records, raises
+// log starts, creates and deletes ACLs, and sets quotas. Its callers decide what is wanted, and pass that as data.
 package apply

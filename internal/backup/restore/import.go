@@ -6,7 +6,6 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/backup/apply"
-	"barnabas/internal/backup/importer"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
@@ -28,37 +27,47 @@ func (e *execution) createForImport(ctx context.Context, t *Topic) error {
 // importRecords continues each partition at its log end. It reads all topics in one pass, because
 // they share the packs.
 func (e *execution) importRecords(ctx context.Context, topics []*Topic) error {
-	names := map[state.ID]string{}
-	for _, t := range topics {
-		names[t.id] = t.Name
-	}
 	e.options.Progress("importing the records of %d topics", len(topics))
-	target, err := importer.Open(ctx, e.options.Cluster, targetPartitions(topics))
-	if err != nil {
-		return err
-	}
-	defer target.Close()
-	from := firstMissing(topics, target.Ends())
-	lastEnds := map[state.PartitionID]kafka.Offset{}
-	err = e.readCopied(ctx, topics, from, nil, func(id state.PartitionID, batches []byte) error {
-		e.reportBytes(len(batches))
-		lastEnds[id] = max(lastEnds[id], recordsEndOf(batches))
-		return target.Append(ctx, kafka.TopicPartition{Topic: names[id.Topic], Partition: id.Partition}, batches)
+	var from map[state.PartitionID]kafka.Offset
+	_, err := apply.Records(ctx, e.options.Cluster, apply.Import{
+		Partitions: targetPartitions(topics),
+		Begin: func(ends apply.Ends) error {
+			from = firstMissing(topics, ends)
+			return nil
+		},
+		Read: func(add apply.AddBatches) ([]apply.Tail, error) { return e.readMissing(ctx, topics, from, add) },
 	})
 	if err != nil {
 		return err
 	}
+	return e.restoreLogStarts(ctx, topics)
+}
+
+// readMissing passes the batches from some offsets on to add, and returns how the partitions end.
+func (e *execution) readMissing(ctx context.Context, topics []*Topic, from map[state.PartitionID]kafka.Offset, add apply.AddBatches) (tails []apply.Tail, err error) {
+	names := map[state.ID]string{}
 	for _, t := range topics {
-		if err := raiseEnds(ctx, target, t); err != nil {
-			return err
+		names[t.id] = t.Name
+	}
+	lastEnds := map[state.PartitionID]kafka.Offset{}
+	err = e.readCopied(ctx, topics, from, nil, func(id state.PartitionID, batches []byte) error {
+		e.reportBytes(len(batches))
+		lastEnds[id] = max(lastEnds[id], recordsEndOf(batches))
+		return add(kafka.TopicPartition{Topic: names[id.Topic], Partition: id.Partition}, batches)
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range topics {
+		ofTopic, err := t.tails()
+		if err != nil {
+			return nil, err
 		}
+		tails = append(tails, ofTopic...)
 		t.moveFinishedReaders(lastEnds)
 	}
 	e.options.Progress("waiting for the replicas")
-	if err := target.Flush(ctx); err != nil {
-		return err
-	}
-	return e.restoreLogStarts(ctx, topics)
+	return tails, nil
 }
 
 // targetPartitions returns all partitions of some topics, by their names in the target.
@@ -100,19 +109,14 @@ func recordsEndOf(batches []byte) (end kafka.Offset) {
 	}
 }
 
-// raiseEnds moves each log end past the offsets that were issued after the restored records, and past the margin.
-// In a schema registry's topic it then reserves schema ids (invariant 10).
-func raiseEnds(ctx context.Context, target *importer.Importer, t *Topic) error {
+// tails move each log end past the offsets that were issued after the restored records, and past the margin.
+// In a schema registry's topic they then reserve schema ids (invariant 10).
+func (t *Topic) tails() (tails []apply.Tail, err error) {
 	for number, extent := range t.extents {
-		if err := target.RaiseEnd(ctx, kafka.TopicPartition{Topic: t.Name, Partition: int32(number)}, extent.End); err != nil {
-			return err
-		}
+		tails = append(tails, apply.Tail{Partition: kafka.TopicPartition{Topic: t.Name, Partition: int32(number)}, End: extent.End})
 	}
-	reservations, err := t.schemaIDs.reservations(t.extents[0].End)
-	if err != nil {
-		return err
-	}
-	return target.Append(ctx, kafka.TopicPartition{Topic: t.Name}, reservations)
+	tails[0].Batches, err = t.schemaIDs.reservations(t.extents[0].End)
+	return tails, err
 }
 
 func (e *execution) restoreLogStarts(ctx context.Context, topics []*Topic) error {

@@ -88,26 +88,16 @@ func (r *round) importFromSavedCopies(ctx context.Context) (map[state.PartitionI
 	if len(t.partitions) == 0 {
 		return nil, nil
 	}
-	target, err := importer.Open(ctx, r.cluster, namesOf(slices.Collect(maps.Values(t.partitions))))
-	if err != nil {
-		return nil, err
+	ends, readErr := apply.Records(ctx, r.cluster, apply.Import{
+		Partitions: namesOf(slices.Collect(maps.Values(t.partitions))),
+		Begin:      t.checkEnds,
+		Read:       func(add apply.AddBatches) ([]apply.Tail, error) { return r.readBatches(ctx, add, t, point) },
+		// What was read before a failure of the store is right.
+		KeepsPartial: true,
+	})
+	if ends == nil {
+		return nil, readErr
 	}
-	defer target.Close()
-	ends := target.Ends()
-	for _, p := range t.partitions {
-		if ends[p.name] != p.logEnd {
-			return nil, fmt.Errorf("partition %s of the standby ends at offset %d, and was left at %d", p.name, ends[p.name], p.logEnd)
-		}
-	}
-	readErr := r.appendBatches(ctx, target, t, point)
-	if readErr == nil {
-		readErr = t.coverGaps(ctx, target)
-	}
-	// What was read before a failure of the store is right, and is kept.
-	if err := target.Flush(ctx); err != nil {
-		return nil, err
-	}
-	ends = target.Ends()
 	for id, p := range t.partitions {
 		p.logEnd = ends[p.name]
 		p.next = max(p.next, p.logEnd)
@@ -116,6 +106,16 @@ func (r *round) importFromSavedCopies(ctx context.Context) (map[state.PartitionI
 		}
 	}
 	return t.damage, readErr
+}
+
+// checkEnds fails if someone else has changed a partition since the session's last import.
+func (t *transfer) checkEnds(ends apply.Ends) error {
+	for _, p := range t.partitions {
+		if ends[p.name] != p.logEnd {
+			return fmt.Errorf("partition %s of the standby ends at offset %d, and was left at %d", p.name, ends[p.name], p.logEnd)
+		}
+	}
+	return nil
 }
 
 // planTransfer returns what is to be read, and the point with the saved extents of those partitions.
@@ -139,7 +139,7 @@ func (r *round) planTransfer() (*transfer, state.Point) {
 	return t, state.Point{Header: r.point.Header, State: read}
 }
 
-func (r *round) appendBatches(ctx context.Context, target *importer.Importer, t *transfer, point state.Point) error {
+func (r *round) readBatches(ctx context.Context, add apply.AddBatches, t *transfer, point state.Point) ([]apply.Tail, error) {
 	stop := func(l journal.Loss) error {
 		// A loss stops its partition even if it is at or above until. The damaged object may have listed aborted
 		// transactions whose records are below until.
@@ -150,21 +150,21 @@ func (r *round) appendBatches(ctx context.Context, target *importer.Importer, t 
 	}
 	for runs, err := range r.backup.ReadRecent(ctx, point, t.from, t.until, stop) {
 		if err != nil {
-			return fmt.Errorf("read the backup: %w", err)
+			return nil, fmt.Errorf("read the backup: %w", err)
 		}
 		for _, run := range runs {
 			batches, end := upToLastRecord(run.Batches)
 			if t.damage[run.Partition] != nil || len(batches) == 0 {
 				continue
 			}
-			if err := target.Append(ctx, t.partitions[run.Partition].name, batches); err != nil {
-				return err
+			if err := add(t.partitions[run.Partition].name, batches); err != nil {
+				return nil, err
 			}
 			t.appended[run.Partition] = end
 			r.imported(len(batches))
 		}
 	}
-	return nil
+	return t.coverGaps(), nil
 }
 
 // upToLastRecord drops the empty batches at the end of some batches, and returns the offset after the others. Those
@@ -186,16 +186,14 @@ func upToLastRecord(batches []byte) (kept []byte, end kafka.Offset) {
 }
 
 // coverGaps lets the last batch of each partition cover the markers after it, as in a restore.
-func (t *transfer) coverGaps(ctx context.Context, target *importer.Importer) error {
+func (t *transfer) coverGaps() (tails []apply.Tail) {
 	for id, end := range t.appended {
 		if t.damage[id] != nil || t.until[id]-end > maxCoveredGap {
 			continue
 		}
-		if err := target.RaiseEnd(ctx, t.partitions[id].name, t.until[id]); err != nil {
-			return err
-		}
+		tails = append(tails, apply.Tail{Partition: t.partitions[id].name, End: t.until[id]})
 	}
-	return nil
+	return tails
 }
 
 // raiseLogStarts deletes the records that the point does not have any more.
