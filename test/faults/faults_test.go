@@ -84,7 +84,7 @@ func TestTableHasEveryTool(t *testing.T) {
 	}
 	notTools := []string{"server", "dev", "doctor", "restore-records", "secure", "schema-registry", "rest-proxy", "console", "connect-distributed", "connect-standalone", "connect-mirror-maker", "connect", "storage", "dump-log", "completion", "version",
 		"health", "kubernetes-secrets", "kubernetes-updater", "kubernetes-locator", "backup", "standby", "manual",
-		"topic", "consume", "produce", "group", "schema", "broker", "user", "acl", "profile"} // Apache Kafka has no short commands to compare with
+		"topic", "consume", "produce", "group", "schema", "broker", "user", "acl", "profile", "dead-letters"} // Apache Kafka has no short commands to compare with
 	for _, m := range commands {
 		if m[1] == "delegation-tokens" {
 			continue // it needs a login, and the cluster of these tests has none
