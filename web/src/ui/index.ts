@@ -1,6 +1,11 @@
 // What the areas share. An area imports only from here.
 import './theme.css';
-import './ui.css';
+import './layout.css';
+import './fields.css';
+import './table.css';
+import './status.css';
+import './dialog.css';
+import './code.css';
 
 export * from './address';
 export * from './api';
