@@ -43,6 +43,7 @@ func ownTopicKeys() []Key {
 		{kafka.RestoreFollowsKey, String, "", nil, nil, Low, Honoured, internal},
 		{kafka.RestoreGapsKey, String, "", nil, nil, Low, Honoured, internal},
 		{kafka.RestoreInProgressKey, Boolean, "false", nil, nil, Low, Honoured, internal},
+		{kafka.RestoreReadableKey, Boolean, "false", nil, nil, Low, Honoured, internal},
 	})
 }
 

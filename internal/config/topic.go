@@ -54,6 +54,8 @@ type Topic struct {
 	RestoreInProgress bool `key:"barnabas.restore.in.progress"`
 	// RestoreFollows is the id of the topic that a standby follows with this one. See Followed.
 	RestoreFollows string `key:"barnabas.restore.follows"`
+	// RestoreReadable lets clients read a followed topic. See ClosedToReaders.
+	RestoreReadable bool `key:"barnabas.restore.readable"`
 	// WasReset says that a partition has a kafka.RestoreFirstEpochKey.
 	WasReset bool
 	// RestoreGaps has the offsets that a restore has left unused, as package offsetgap encodes them.
@@ -76,3 +78,9 @@ type Topic struct {
 
 // Followed reports whether the topic is that of a standby, and has not been promoted.
 func (t *Topic) Followed() bool { return t.RestoreInProgress && t.RestoreFollows != "" }
+
+// ClosedToReaders reports whether the topic is held, and is not a followed topic that clients may read.
+func (t *Topic) ClosedToReaders() bool {
+	readable := t.Followed() && t.RestoreReadable
+	return t.RestoreInProgress && !readable
+}

@@ -13,12 +13,17 @@ const (
 const MaxRestoreLeaderEpoch LeaderEpoch = 1 << 30
 
 // RestoreInProgressKey is the key that holds a topic for a restore. It is stored, can be set only by
-// CreateTopics, and is removed like any other key. A held topic takes imports and serves no client.
+// CreateTopics, and is removed like any other key. A held topic takes imports and no other writes.
+// It serves no reader without RestoreReadableKey.
 const RestoreInProgressKey = "barnabas.restore.in.progress"
 
 // RestoreFollowsKey marks a held topic as that of a standby. Its value is the id of the source's topic.
 // Brokers compact such a topic, and its partitions can be emptied to load them again.
 const RestoreFollowsKey = "barnabas.restore.follows"
+
+// RestoreReadableKey lets clients read a followed topic. The standby's follower sets it when the topic is loaded,
+// and the controller deletes it when it resets a partition. It has no effect on any other topic.
+const RestoreReadableKey = "barnabas.restore.readable"
 
 // RestoreFirstEpochPrefix begins each RestoreFirstEpochKey.
 const RestoreFirstEpochPrefix = "barnabas.restore.first.epoch."
