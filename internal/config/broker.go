@@ -322,6 +322,8 @@ type Producers struct {
 	IDExpiration              time.Duration `key:"producer.id.expiration.ms"`
 	IDExpirationCheckInterval time.Duration `key:"producer.id.expiration.check.interval.ms"`
 	VerifyTransactions        bool          `key:"transaction.partition.verification.enable"`
+	// IDFloor is the lowest producer id that may be issued.
+	IDFloor int64 `key:"barnabas.producer.id.floor"`
 }
 
 // Quotas are the windows over which clients are measured.

@@ -16,6 +16,7 @@ func ownKeys() []Key {
 		{"barnabas.log.dir.private.enable", Boolean, "true", nil, Low, ReadOnly, Honoured, public, nil},
 		{"barnabas.oauthbearer.allowed.urls", List, "", nil, Medium, ReadOnly, Honoured, public, nil},
 		{"barnabas.offsets.added.partitions.enable", Boolean, "true", nil, Low, ReadOnly, Honoured, public, nil},
+		{kafka.ProducerIDFloorKey, Long, "0", between(0, float64(kafka.MaxProducerIDFloor)), Low, ClusterWide, Honoured, public, nil},
 		{acceptedLossesKey, List, "", nil, Low, ReadOnly, Honoured, public, nil},
 		{"barnabas.scrub.bytes.per.second", Long, "16777216", atLeast(1024), Low, ReadOnly, Honoured, public, nil},
 		{"barnabas.scrub.enable", Boolean, "true", nil, Medium, ReadOnly, Honoured, public, nil},
@@ -43,6 +44,7 @@ func ownTopicKeys() []Key {
 		{kafka.RestoreFollowsKey, String, "", nil, nil, Low, Honoured, internal},
 		{kafka.RestoreGapsKey, String, "", nil, nil, Low, Honoured, internal},
 		{kafka.RestoreInProgressKey, Boolean, "false", nil, nil, Low, Honoured, internal},
+		{kafka.StandbyKey, Boolean, "false", nil, nil, Low, Honoured, internal},
 		{kafka.RestoreReadableKey, Boolean, "false", nil, nil, Low, Honoured, internal},
 	})
 }

@@ -60,6 +60,8 @@ type Topic struct {
 	WasReset bool
 	// RestoreGaps has the offsets that a restore has left unused, as package offsetgap encodes them.
 	RestoreGaps string `key:"barnabas.restore.gaps"`
+	// Standby has a meaning only on kafka.StandbyStateTopic. See kafka.StandbyKey.
+	Standby bool `key:"barnabas.standby"`
 
 	RemoteStorageEnable      bool `key:"remote.storage.enable"`
 	RemoteLogCopyDisable     bool `key:"remote.log.copy.disable"`

@@ -39,6 +39,17 @@ func RestoreFirstEpochKey(partition int32) string {
 // cluster, so it is not backed up.
 const StandbyStateTopic = "__barnabas_standby"
 
+// StandbyKey is a key of StandbyStateTopic. While it is true, brokers create no topic automatically, because
+// such a topic would block the source's topic of that name.
+const StandbyKey = "barnabas.standby"
+
+// ProducerIDFloorKey is the cluster-wide broker key that has the lowest producer id to issue. A restore raises it
+// above the ids of its source.
+const ProducerIDFloorKey = "barnabas.producer.id.floor"
+
+// MaxProducerIDFloor is the highest value of ProducerIDFloorKey. It leaves half of all ids.
+const MaxProducerIDFloor ProducerID = 1 << 62
+
 // RestoreGapsKey is the key in which a restore records the offsets that it has left unused (package
 // offsetgap). DescribeConfigs lists it only if the request names it. It is no setting, so tools that copy
 // or reconcile the configurations of topics should not see it.
