@@ -35,6 +35,16 @@ func RestoreFirstEpochKey(partition int32) string {
 	return RestoreFirstEpochPrefix + strconv.Itoa(int(partition))
 }
 
+// RestoreEndPrefix begins each RestoreEndKey.
+const RestoreEndPrefix = "barnabas.restore.end."
+
+// RestoreEndKey returns the topic key that says where the imported records of a partition end, and which offset its
+// first new record gets (offsetgap.End). It can be set only while the topic is held, and takes effect with the
+// release. The key stays for the topic's life, and is never described.
+func RestoreEndKey(partition int32) string {
+	return RestoreEndPrefix + strconv.Itoa(int(partition))
+}
+
 // StandbyStateTopic is the compacted topic in which a standby keeps its state. It describes only its own
 // cluster, so it is not backed up.
 const StandbyStateTopic = "__barnabas_standby"
@@ -63,5 +73,6 @@ const ImportClientID = "__barnabas_import"
 const FeatureImport = "barnabas.import"
 
 // ImportLevel is the level of FeatureImport at which a broker takes imports, serves empty batches so that every common
-// client gets past them, and honors RestoreFollowsKey and RestoreFirstEpochKey. A broker below it does not import.
-const ImportLevel = 3
+// client gets past them, serves the readers of a standby, and honors all keys of this file. A restore refuses a broker
+// below it.
+const ImportLevel = 4
