@@ -142,7 +142,7 @@ func (s Scope) includes(name string) bool {
 }
 
 func isInternal(name string) bool {
-	return kafka.IsInternalTopic(name) || name == kafka.RemoteLogMetadataTopic || name == kafka.StandbyStateTopic
+	return kafka.IsInternalTopic(name) || name == kafka.RemoteLogMetadataTopic || kafka.IsStandbyTopic(name)
 }
 
 // list brings the topics and their partitions up to date.

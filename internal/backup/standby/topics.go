@@ -37,7 +37,7 @@ type topic struct {
 
 // isFollowable reports whether a topic of a point belongs on a standby.
 func isFollowable(t state.Topic) bool {
-	return t.Kind != state.Followed && t.Name != kafka.StandbyStateTopic
+	return t.Kind != state.Followed && !kafka.IsStandbyTopic(t.Name)
 }
 
 // readTopics lists the standby's topics. It keeps those of known that still have their ids, and describes the others.

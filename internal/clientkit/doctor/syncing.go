@@ -36,8 +36,8 @@ func (e *exam) readTopicSyncing() (topics topicSyncing) {
 	for _, topic := range sorting.Keys(e.topics) {
 		setting, known := e.topics[topic][topicFlushKey]
 		switch {
-		case !known || topic == kafka.StandbyStateTopic:
-			// The standby creates its topic with flush.messages=1, which is not the user's choice.
+		case !known || kafka.IsStandbyTopic(topic):
+			// The standby creates its topics with flush.messages=1, which is not the user's choice.
 		case setting.Source != kmsg.ConfigSourceDynamicTopicConfig:
 			topics.inheriting = append(topics.inheriting, topic)
 		case syncsEachWrite(setting):

@@ -49,6 +49,13 @@ func RestoreEndKey(partition int32) string {
 // cluster, so it is not backed up.
 const StandbyStateTopic = "__barnabas_standby"
 
+// StandbyPointsTopic is the topic in which a standby keeps what a promotion would otherwise read from the backup. It
+// has records and ACLs of other topics, so its use needs ALTER on the cluster too. It is not backed up.
+const StandbyPointsTopic = "__barnabas_standby_points"
+
+// IsStandbyTopic reports whether a topic is one in which a standby keeps its own data.
+func IsStandbyTopic(name string) bool { return name == StandbyStateTopic || name == StandbyPointsTopic }
+
 // StandbyKey is a key of StandbyStateTopic. While it is true, brokers create no topic automatically, because
 // such a topic would block the source's topic of that name.
 const StandbyKey = "barnabas.standby"

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"barnabas/internal/base/immut"
+	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/security"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -65,9 +66,22 @@ func (a *Authorizer) Allows(c security.Client, op kmsg.ACLOperation, resource km
 	if x == nil {
 		return false
 	}
+	if needsClusterAlter(op, resource, name) && !a.Allows(c, kmsg.ACLOperationAlter, kmsg.ACLResourceTypeCluster, security.ClusterName) {
+		return false
+	}
 	s := newSearch(c, op)
 	x.visitPatterns(resource, name, s.visit)
 	return s.deny == nil && (s.allowed || (a.allowIfNoACL && !s.hasACLs))
+}
+
+// needsClusterAlter reports whether an operation is only for those who may change ACLs. A standby gets the wildcard
+// ACLs of its source, but no DENY of the source names the topic in which the standby keeps records of other topics,
+// and the ACLs that a promotion creates.
+func needsClusterAlter(op kmsg.ACLOperation, resource kmsg.ACLResourceType, name string) bool {
+	if name != kafka.StandbyPointsTopic || resource != kmsg.ACLResourceTypeTopic {
+		return false
+	}
+	return op != kmsg.ACLOperationDescribe && op != kmsg.ACLOperationDescribeConfigs
 }
 
 // Denies reports whether a DENY applies to the client's operation on the resource.
