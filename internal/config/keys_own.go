@@ -37,6 +37,14 @@ func backoffKeys() []Key {
 	})
 }
 
+// ownGroupKeys are the group keys of Barnabas. They are internal, so an ordinary group is described as
+// by Apache Kafka.
+func ownGroupKeys() []Key {
+	return link([]linkedKey{
+		{kafka.StandbyGroupKey, String, "", oneOf("", kafka.GroupFollowed, kafka.GroupPromoted), nil, Low, Honoured, internal},
+	})
+}
+
 // ownTopicKeys are the topic keys of Barnabas. They are internal, so an ordinary topic is described as
 // by Apache Kafka.
 func ownTopicKeys() []Key {

@@ -35,7 +35,7 @@ var (
 	brokerSet        = sync.OnceValue(func() *Set { return newSet(nodeKeys(), logKeys(), groupCoordinatorKeys(), securityKeys()) })
 	otherSet         = sync.OnceValue(func() *Set { return newSet(ownKeys(), pluginKeys(), dynamicOnlyKeys()) })
 	topicSet         = sync.OnceValue(func() *Set { return newSet(topicKeys(), ownTopicKeys()) })
-	groupSet         = sync.OnceValue(func() *Set { return newSet(groupKeys(), backoffKeys()) })
+	groupSet         = sync.OnceValue(func() *Set { return newSet(groupKeys(), backoffKeys(), ownGroupKeys()) })
 	clientMetricsSet = sync.OnceValue(func() *Set { return newSet(clientMetricsKeys()) })
 )
 

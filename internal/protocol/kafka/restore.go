@@ -60,6 +60,17 @@ func IsStandbyTopic(name string) bool { return name == StandbyStateTopic || name
 // such a topic would block the source's topic of that name.
 const StandbyKey = "barnabas.standby"
 
+// StandbyGroupKey is the group key with which a standby marks the groups of its backup. It is never backed up.
+const StandbyGroupKey = "barnabas.standby.group"
+
+// The values of StandbyGroupKey.
+const (
+	// GroupFollowed takes no member, and only ImportClientID changes its offsets.
+	GroupFollowed = "followed"
+	// GroupPromoted is open, except that only ImportClientID changes its offsets in followed topics.
+	GroupPromoted = "promoted"
+)
+
 // ProducerIDFloorKey is the cluster-wide broker key that has the lowest producer id to issue. A restore raises it
 // above the ids of its source.
 const ProducerIDFloorKey = "barnabas.producer.id.floor"
