@@ -58,6 +58,7 @@
 //	objects.go      names, errors, and requests to the store
 //	document.go     compressed JSON, and references to it
 //	changes.go      the difference between two states
+//	changes_api.go  that difference for other packages
 //	entry.go        an entry, and the catalog
 //	contents.go     the packs, ranges and aborted transactions of an entry or a span
 //	pack.go         builds and reads a pack

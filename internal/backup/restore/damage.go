@@ -114,7 +114,7 @@ func (p *Plan) findDamage(ctx context.Context) error {
 		return nil
 	}
 	p.options.Progress("looking for missing objects")
-	losses, err := p.archive.Journal.FindLosses(ctx, p.point.Point, from)
+	losses, err := p.archive.FindLosses(ctx, p.point, from)
 	for _, l := range losses {
 		topics[l.Topic].damage.add(l)
 	}

@@ -89,6 +89,7 @@
 //	rate.go          estimates the offsets that the backup has not seen
 //	gaps.go          what the plan says about unused offsets
 //	schemas.go       reserves schema ids
+//	scanned_records.go  which records of the registry and of Connect a plan needs
 //	applications.go  warns about Streams applications and source connectors
 //	access.go        ACLs, quotas and the configurations of groups
 //	defaults.go      the dynamic defaults of the brokers

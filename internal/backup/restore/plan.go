@@ -22,6 +22,8 @@ type Options struct {
 	// Cluster is the target. Target is its bucket, which only tiered topics need; it may be nil.
 	Cluster        *inspect.Cluster
 	Source, Target *bucket.Bucket
+	// Points, unless nil, replaces Source. It needs a Generation, and Rules that take over held topics.
+	Points archive.Points
 	// Generation is the number of the restore point, or zero to let the plan choose. At asks for the records
 	// up to a time. Without either, the newest point that has Topics is used. A tiered topic also gets the
 	// segments that were uploaded after the point, unless At is set.

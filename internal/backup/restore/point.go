@@ -12,11 +12,7 @@ import (
 )
 
 func (r *resolution) choosePoint(ctx context.Context) (err error) {
-	if err := inspect.Reach(ctx, r.options.Source); err != nil {
-		return archive.SourceError(err)
-	}
-	r.options.Progress("reading the backup")
-	r.archive, err = archive.Open(ctx, r.options.Source)
+	r.archive, err = r.options.openArchive(ctx)
 	if err != nil {
 		return archive.SourceError(err)
 	}
@@ -50,6 +46,17 @@ func (r *resolution) choosePoint(ctx context.Context) (err error) {
 		return archive.SourceError(r.reachRequestedTime(ctx))
 	}
 	return nil
+}
+
+func (o Options) openArchive(ctx context.Context) (*archive.Archive, error) {
+	if o.Points != nil {
+		return archive.Of(o.Points), nil
+	}
+	if err := inspect.Reach(ctx, o.Source); err != nil {
+		return nil, err
+	}
+	o.Progress("reading the backup")
+	return archive.Open(ctx, o.Source)
 }
 
 // findPoint chooses the point if the user has given no number. If an earlier run is to be continued, it returns

@@ -22,7 +22,7 @@ const (
 
 // rateWindows returns the times before a topic's last point over which its rate is measured. The highest rate
 // counts, so that neither a burst nor a pause at the end hides the other.
-func rateWindows() []time.Duration { return []time.Duration{time.Minute, time.Hour, 24 * time.Hour} }
+func rateWindows() []time.Duration { return archive.Windows() }
 
 // marginFor returns the margin for a rate in offsets a second, and the time in which the backup saw none of them.
 func marginFor(rate float64, unseen time.Duration) kafka.Offset {
@@ -40,7 +40,10 @@ type topicIncarnation struct {
 // Those are not the restore point if the restore goes back in time. Every topic that has had the name since
 // the restore point counts. A point that cannot be read leaves the least margin; findIssued warns of it.
 func (r *resolution) estimateMargins(ctx context.Context, topics []*Topic) (map[*Topic]kafka.Offset, error) {
-	newest := archive.Point{Point: r.archive.Journal.Newest()}
+	newest, err := r.archive.Newest(ctx)
+	if err != nil {
+		return nil, err
+	}
 	incarnations := archive.IncarnationsOf(newest)
 	margins := map[*Topic]kafka.Offset{}
 	byLastPoint := map[int64][]topicIncarnation{}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"time"
 
@@ -21,7 +22,9 @@ type Archive struct {
 	bucket *bucket.Bucket
 	// generations are newest first.
 	generations []int64
-	// Journal is nil if JournalErr says why. A damaged journal does not hide the generations.
+	// points are those of Journal, unless the archive has no bucket.
+	points Points
+	// Journal is nil if JournalErr says why, or if there is no bucket. A damaged journal does not hide the generations.
 	Journal    *journal.Reader
 	JournalErr error
 	// DamageErr is set if Journal ends before a damaged entry.
@@ -39,6 +42,7 @@ func Open(ctx context.Context, b *bucket.Bucket) (a *Archive, err error) {
 	}
 	at := journal.Location{Store: b.Store(), Prefix: b.Prefix()}
 	a.Journal, a.JournalErr = journal.Open(ctx, at)
+	a.points = PointsOf(a.Journal)
 	if !errors.Is(a.JournalErr, journal.ErrDamaged) {
 		return a, nil
 	}
@@ -49,7 +53,7 @@ func Open(ctx context.Context, b *bucket.Bucket) (a *Archive, err error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Archive{bucket: b, generations: a.generations, Journal: intact, DamageErr: a.JournalErr}, nil
+	return &Archive{bucket: b, generations: a.generations, points: PointsOf(intact), Journal: intact, DamageErr: a.JournalErr}, nil
 }
 
 func (a *Archive) hasJournal() bool { return !errors.Is(a.JournalErr, journal.ErrNoBackup) }
@@ -63,7 +67,7 @@ func IsGone(err error) bool {
 func (a *Archive) Newest(ctx context.Context) (Point, error) {
 	switch {
 	case a.JournalErr == nil:
-		return a.PreferLaterGeneration(ctx, a.Journal.Newest(), func(Point) bool { return true })
+		return a.PreferLaterGeneration(ctx, a.points.Newest(), func(Point) bool { return true })
 	case a.hasJournal():
 		return Point{}, a.JournalErr
 	case len(a.generations) > 0:
@@ -78,7 +82,7 @@ func (a *Archive) Load(ctx context.Context, number int64) (Point, error) {
 		if a.JournalErr != nil {
 			return Point{}, a.JournalErr
 		}
-		loaded, err := a.Journal.Point(ctx, number)
+		loaded, err := a.points.Point(ctx, number)
 		return Point{Point: loaded}, err
 	}
 	index, err := generation.Read(ctx, a.bucket, number)
@@ -150,26 +154,19 @@ func (a *Archive) LastComplete(ctx context.Context, p Point) (began time.Time, e
 		older, _, err := a.FindGeneration(ctx, func(g Point) bool { return g.Number < p.Number && len(g.Lacks) == 0 })
 		return older.Began, err
 	}
-	// An outage is usually short, and all headers of a long retention are many objects.
-	for _, from := range []time.Time{p.Began.Add(-time.Hour), {}} {
-		for h, err := range a.Journal.Headers(ctx, from, p.Ended) {
-			if err != nil {
-				return began, err
-			}
-			if len(h.Lacks) == 0 && h.Number < p.Number && h.Began.After(began) {
-				began = h.Began
-			}
-		}
-		if !began.IsZero() {
-			break
-		}
-	}
-	return began, nil
+	return a.points.LastComplete(ctx, p.Header)
 }
 
 // Read passes the batches of some partitions to take, which must not keep them. The first batch of a partition may
 // begin below its offset in from.
 func (a *Archive) Read(ctx context.Context, p Point, from map[state.PartitionID]kafka.Offset, take func(state.PartitionID, []byte) error) error {
+	return a.read(ctx, p, from, Points.Read, take)
+}
+
+// readMethod is Points.Read or Points.Scan.
+type readMethod func(Points, context.Context, state.Point, Offsets, func(journal.Loss) error) iter.Seq2[[]journal.Records, error]
+
+func (a *Archive) read(ctx context.Context, p Point, from Offsets, method readMethod, take func(state.PartitionID, []byte) error) error {
 	if len(from) == 0 {
 		return nil
 	}
@@ -185,11 +182,7 @@ func (a *Archive) Read(ctx context.Context, p Point, from map[state.PartitionID]
 		}
 		return nil
 	}
-	all := a.Journal.Read(ctx, p.Point, from)
-	if a.onLoss != nil {
-		all = a.Journal.ReadAround(ctx, p.Point, from, a.onLoss)
-	}
-	for runs, err := range all {
+	for runs, err := range method(a.points, ctx, p.Point, from, a.onLoss) {
 		if err != nil {
 			return err
 		}
@@ -202,13 +195,14 @@ func (a *Archive) Read(ctx context.Context, p Point, from map[state.PartitionID]
 	return nil
 }
 
-// ReadRecords passes all records of some partitions to take, which must not keep their memory.
+// ReadRecords passes the records of some partitions to take, which must not keep their memory. An archive with a
+// bucket passes all, and another one at least those that a plan depends on.
 func (a *Archive) ReadRecords(ctx context.Context, p Point, ids []state.PartitionID, take func(state.PartitionID, *record.Record) error) error {
 	from := map[state.PartitionID]kafka.Offset{}
 	for _, id := range ids {
 		from[id] = p.Partitions[id].Start
 	}
-	return a.Read(ctx, p, from, func(id state.PartitionID, batches []byte) error {
+	return a.read(ctx, p, from, Points.Scan, func(id state.PartitionID, batches []byte) error {
 		start := from[id]
 		return EachRecord(batches, func(r *record.Record) error {
 			if r.Offset < start {
@@ -244,6 +238,14 @@ func EachRecord(batches []byte, take func(*record.Record) error) error {
 	return nil
 }
 
+// FindLosses is that of the journal. An archive without one has no objects that could be lost.
+func (a *Archive) FindLosses(ctx context.Context, p Point, from Offsets) ([]journal.Loss, error) {
+	if a.Journal == nil {
+		return nil, nil
+	}
+	return a.Journal.FindLosses(ctx, p.Point, from)
+}
+
 // Skipping returns an archive whose reads pass the offsets of damaged objects to onLoss, and go on unless that fails.
 func (a *Archive) Skipping(onLoss func(journal.Loss) error) *Archive {
 	skipping := *a
@@ -261,15 +263,7 @@ func (a *Archive) LoadFrom(ctx context.Context, loaded Point, number int64) (Poi
 
 // PointBefore returns the state of some time before a point, or else the oldest one, and the time between them.
 func (a *Archive) PointBefore(ctx context.Context, last state.Point, window time.Duration) (before state.Point, elapsed time.Duration, err error) {
-	oldest, err := a.Journal.Oldest(ctx)
-	if err != nil {
-		return before, 0, err
-	}
-	if then := last.Ended.Add(-window); then.After(oldest.Ended) {
-		before, err = a.Journal.At(ctx, then)
-	} else {
-		before, err = a.Journal.Point(ctx, oldest.Number)
-	}
+	before, err = a.points.Before(ctx, last, window)
 	// An idle cluster gets no points, so an older state has lasted until the window began. If the backup
 	// was down instead, the rate is too high, which is the safe side.
 	elapsed = min(last.Ended.Sub(before.Ended), window)
