@@ -102,7 +102,7 @@ func (n *broker) assemble() error {
 	if err := n.openReplicas(); err != nil {
 		return err
 	}
-	n.producerIDs = producerid.New(producerid.Options{Allocate: n.allocateProducerIDs, Now: n.clock.Now, Log: n.log.With("part", "producer ids")})
+	n.producerIDs = producerid.New(producerid.Options{Allocate: n.allocateProducerIDs, Floor: n.producerIDFloor, Now: n.clock.Now, Log: n.log.With("part", "producer ids")})
 	if err := n.makeGroups(); err != nil {
 		return err
 	}

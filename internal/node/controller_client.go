@@ -146,6 +146,10 @@ func (c *controllerClient) AlterPartition(req *kmsg.AlterPartitionRequest, done 
 	send(c.partitions, req, c.timeout, func(resp *kmsg.AlterPartitionResponse, err error) { go done(resp, err) })
 }
 
+func (n *broker) producerIDFloor() kafka.ProducerID {
+	return kafka.ProducerID(n.effective.Load().Producers.IDFloor)
+}
+
 // allocateProducerIDs asks the controller for a block of ids.
 func (n *broker) allocateProducerIDs(done func(producerid.Block, kafka.ErrorCode)) {
 	req := kmsg.NewPtrAllocateProducerIDsRequest()

@@ -179,6 +179,8 @@ type Brokers struct {
 	Described, Barnabas, Tiering bool
 	// MayAllowIfNoACL says that one of them sets allow.everyone.if.no.acl.found. Brokers hide its value.
 	MayAllowIfNoACL bool
+	// Settings has the configuration of one of them, without its sensitive keys.
+	Settings map[string]string
 }
 
 // Brokers describes the cluster by the configuration of its first broker.
@@ -205,6 +207,7 @@ func (c *Cluster) Brokers(ctx context.Context) (Brokers, error) {
 			continue
 		}
 		brokers.Described = true
+		brokers.Settings = configs[id].Effective
 		brokers.Tiering = IsTrue(configs[id].Effective["remote.log.storage.system.enable"])
 		brokers.MayAllowIfNoACL = slices.Contains(configs[id].hidden, allowIfNoACLKey) || IsTrue(configs[id].Effective[allowIfNoACLKey])
 		for key := range configs[id].Effective {

@@ -13,6 +13,7 @@ import (
 	"barnabas/internal/backup/apply"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/sorting"
+	"barnabas/internal/protocol/kafka"
 )
 
 // access is the settings of the backup that the target lacks.
@@ -22,6 +23,8 @@ type access struct {
 	groups client.ConfigChanges
 	// defaults are the dynamic defaults of all brokers.
 	defaults []client.ConfigChange
+	// producerIDFloor is the lowest producer id that the target may issue, or zero.
+	producerIDFloor kafka.ProducerID
 }
 
 // accessPlanner compares the settings of a resolved point with the target's, and adds what that lacks to access.
@@ -35,7 +38,7 @@ func (p *Plan) accessPlanner() *accessPlanner {
 }
 
 func (r *accessPlanner) planAccess(ctx context.Context) error {
-	switch err := r.planACLs(ctx); {
+	switch err := runSteps(ctx, r.planProducerIDs, r.planACLs); {
 	case err != nil:
 		return err
 	case len(r.options.Topics) == 0:
@@ -239,6 +242,12 @@ func (r *accessPlanner) planUsers(ctx context.Context) error {
 }
 
 func (e *execution) applyAccess(ctx context.Context) error {
+	if floor := e.access.producerIDFloor; floor > 0 {
+		e.options.Progress("raising the producer ids")
+		if err := apply.RaiseProducerIDs(ctx, e.options.Cluster, floor); err != nil {
+			return err
+		}
+	}
 	e.options.Progress("creating ACLs and quotas")
 	admin := e.options.Cluster.Admin
 	if len(e.access.defaults) > 0 {

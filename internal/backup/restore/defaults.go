@@ -11,6 +11,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/base/sorting"
+	"barnabas/internal/protocol/kafka"
 )
 
 // isHostSpecific reports whether a broker's key names the addresses, files or plug-ins of the old cluster.
@@ -45,6 +46,8 @@ func (r *accessPlanner) planDefaults(ctx context.Context) error {
 		var reason string
 		var cause error
 		switch {
+		case key == kafka.ProducerIDFloorKey: // The target gets a higher one.
+			continue
 		case set && current == saved.Defaults[key]:
 			continue
 		case isHostSpecific(key):

@@ -55,7 +55,7 @@
 //     except an offset past the end of a held topic, and the offsets of a group that is restored by name to a given point.
 //  8. A restored group skips no restored record.
 //  9. What the restore point lacks or does not protect is one of the plan's losses.
-//  10. No offset or schema id that the backup knows is issued again.
+//  10. No offset or schema id that the backup knows is issued again, and no producer id of the source.
 //  11. A restore to a time has the records up to it, or a loss that counts them, and none that is known to be later.
 //  12. A restore of the whole cluster names the deleted topics, and does not succeed without most or all of them.
 //  13. An imported partition continues above its margin, and a group that had read everything is at that end.
@@ -92,6 +92,7 @@
 //	scanned_records.go  which records of the registry and of Connect a plan needs
 //	applications.go  warns about Streams applications and source connectors
 //	access.go        ACLs, quotas and the configurations of groups
+//	producer_ids.go  the lowest producer id of the target
 //	defaults.go      the dynamic defaults of the brokers
 //	execute.go       the order of the changes
 //	release.go       the last step

@@ -50,6 +50,7 @@
 //	history.go      decides whether a partition can continue, and empties it if not
 //	records.go      imports records, and raises log starts
 //	acls.go         follows ACLs
+//	producer_ids.go keeps the producer ids above the source's
 //	quotas.go       follows quotas
 //	promotion.go    the request, the report, and which points are promoted
 //	promotion_plan.go     what a promotion tells its user, and the restores that it runs

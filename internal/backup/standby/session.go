@@ -17,6 +17,7 @@ import (
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/retry"
 	"barnabas/internal/protocol/adminconn"
+	"barnabas/internal/protocol/kafka"
 )
 
 // A session applies a point in these steps, each of which compares the point with the standby:
@@ -49,6 +50,8 @@ type session struct {
 	topics map[string]*topic
 	// access is that of the last point whose ACLs and quotas were applied without a failure, or nil.
 	access *appliedAccess
+	// producerIDFloor is that of the standby when it was last read or raised.
+	producerIDFloor kafka.ProducerID
 }
 
 // appliedAccess is a point's ACLs and quotas, with the warnings about them.
@@ -158,7 +161,7 @@ func (o *outcome) warn(format string, args ...any) {
 func (s *session) apply(ctx context.Context, backup *journal.Reader, point state.Point, within scope) (outcome, error) {
 	r := &round{session: s, scope: within, backup: backup, point: point}
 	steps := []func(context.Context) error{
-		r.followAccess,
+		r.followProducerIDs, r.followAccess,
 		r.listTopics, r.removeDeletedTopics, r.addTopics, r.configureTopics,
 		r.readEnds, r.checkHistories, r.importRecords, r.adoptRenewedCopies, r.raiseLogStarts,
 	}

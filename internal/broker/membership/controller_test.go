@@ -175,6 +175,7 @@ func (n *node) createTopic() {
 // producerID takes a first id through a block of the controller.
 func (n *node) producerID() {
 	ids := producerid.New(producerid.Options{
+		Floor: func() kafka.ProducerID { return 0 },
 		Allocate: func(done func(producerid.Block, kafka.ErrorCode)) {
 			r := kmsg.NewAllocateProducerIDsRequest()
 			r.BrokerID, r.BrokerEpoch = 1, int64(n.m.Epoch())

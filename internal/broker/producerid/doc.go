@@ -16,6 +16,8 @@
 //  2. At most one block is being asked for.
 //  3. Every Next is answered once: with an id, or with
 //     COORDINATOR_LOAD_IN_PROGRESS, after which the client tries again.
+//  4. A request that comes after the floor has risen gets no id of a block below
+//     it that was asked for earlier.
 //
 // Apache Kafka answers COORDINATOR_LOAD_IN_PROGRESS whenever no id is at hand,
 // also for a broker's very first producer. Here the request waits for the block

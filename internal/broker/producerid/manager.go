@@ -31,8 +31,10 @@ type Allocate func(done func(Block, kafka.ErrorCode))
 // Options make a Manager. All are needed.
 type Options struct {
 	Allocate Allocate
-	Now      func() time.Time
-	Log      *slog.Logger
+	// Floor returns the lowest id that may be handed out. It can rise at any time.
+	Floor func() kafka.ProducerID
+	Now   func() time.Time
+	Log   *slog.Logger
 }
 
 // Answer receives an id, or an error code and NoProducerID.
@@ -41,25 +43,28 @@ type Answer func(kafka.ProducerID, kafka.ErrorCode)
 // Manager hands out producer ids. It may be used by many at once.
 type Manager struct {
 	allocate Allocate
+	floor    func() kafka.ProducerID
 	now      func() time.Time
 	log      *slog.Logger
 
 	// guarded by mu
-	mu       sync.Mutex
-	block    Block
-	used     int32 // ids handed out of block
-	next     Block // Len 0: none
-	asking   bool
-	retryAt  time.Time
-	problem  string           // of the last request for a block; "" if it succeeded
-	highest  kafka.ProducerID // of all blocks taken
-	waiting  []Answer
-	shutdown bool
+	mu         sync.Mutex
+	block      Block
+	used       int32 // ids handed out of block
+	next       Block // Len 0: none
+	asking     bool
+	knownFloor kafka.ProducerID // the floor at the last Next
+	askedFloor kafka.ProducerID // knownFloor when the last block was asked for
+	retryAt    time.Time
+	problem    string           // of the last request for a block; "" if it succeeded
+	highest    kafka.ProducerID // of all blocks taken
+	waiting    []Answer
+	shutdown   bool
 }
 
 // New returns a manager without ids.
 func New(o Options) *Manager {
-	return &Manager{allocate: o.Allocate, now: o.Now, log: o.Log, highest: kafka.NoProducerID}
+	return &Manager{allocate: o.Allocate, floor: o.Floor, now: o.Now, log: o.Log, highest: kafka.NoProducerID}
 }
 
 // Prefetch asks for the first block, so that the first producer need not wait.
@@ -75,7 +80,9 @@ func (m *Manager) Prefetch() {
 // Next calls answer once with a new id, at once if one is at hand, else when a
 // block has come or failed to.
 func (m *Manager) Next(answer Answer) {
+	floor := m.floor()
 	m.mu.Lock()
+	m.raiseFloorLocked(floor)
 	id, ok := m.takeLocked()
 	ask := (!ok || m.lowLocked()) && m.beginAskingLocked()
 	wait := !ok && m.asking && !m.shutdown && len(m.waiting) < maxWaiting
@@ -104,6 +111,21 @@ func (m *Manager) Close() {
 	refuse(waiting)
 }
 
+// raiseFloorLocked drops the blocks below a floor that has risen (invariant 4).
+func (m *Manager) raiseFloorLocked(floor kafka.ProducerID) {
+	hasRisen := floor > m.knownFloor
+	m.knownFloor = floor
+	if !hasRisen {
+		return
+	}
+	if m.block.First < floor {
+		m.used = m.block.Len
+	}
+	if m.next.First < floor {
+		m.next = Block{}
+	}
+}
+
 // takeLocked takes an id of the current block, or of the next one.
 func (m *Manager) takeLocked() (kafka.ProducerID, bool) {
 	if m.used == m.block.Len {
@@ -126,6 +148,7 @@ func (m *Manager) beginAskingLocked() bool {
 		return false
 	}
 	m.asking = true
+	m.askedFloor = m.knownFloor
 	return true
 }
 
@@ -134,6 +157,14 @@ func (m *Manager) arrived(b Block, code kafka.ErrorCode) {
 	m.mu.Lock()
 	m.asking = false
 	problem := m.problemLocked(b, code)
+	// Only a block that was asked for before the floor rose is replaced. If the controller does not know the
+	// floor, asking again and again would leave all producers without ids.
+	isOutdated := problem == "" && m.askedFloor < m.knownFloor && b.First < m.knownFloor
+	if isOutdated && m.beginAskingLocked() {
+		m.mu.Unlock()
+		m.allocate(m.arrived)
+		return
+	}
 	repeated := problem == m.problem
 	m.problem = problem
 	if problem == "" {

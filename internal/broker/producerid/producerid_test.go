@@ -21,6 +21,7 @@ type controller struct {
 	hold    bool
 	pending []func(Block, kafka.ErrorCode)
 	asked   int
+	floor   kafka.ProducerID // as the broker knows it
 }
 
 func (c *controller) allocate(done func(Block, kafka.ErrorCode)) {
@@ -56,7 +57,7 @@ func next(m *Manager) *result {
 
 func manager(c *controller) (*Manager, *time.Time) {
 	now := time.Unix(1000, 0)
-	return New(Options{Allocate: c.allocate, Now: func() time.Time { return now }, Log: slog.New(slog.DiscardHandler)}), &now
+	return New(Options{Allocate: c.allocate, Floor: func() kafka.ProducerID { return c.floor }, Now: func() time.Time { return now }, Log: slog.New(slog.DiscardHandler)}), &now
 }
 
 func TestNextBlockIsAskedForAtNinetyPercent(t *testing.T) {
@@ -156,6 +157,7 @@ func TestIdsAreUniqueUnderConcurrency(t *testing.T) {
 	var mu sync.Mutex
 	first := kafka.ProducerID(0)
 	m := New(Options{
+		Floor: func() kafka.ProducerID { return 0 },
 		Allocate: func(done func(Block, kafka.ErrorCode)) {
 			mu.Lock()
 			b := Block{First: first, Len: 100}
@@ -247,5 +249,52 @@ func TestOutageOfTheControllerIsLoggedOnce(t *testing.T) {
 	c.code, *now = kafka.ErrNone, now.Add(time.Second)
 	if r := next(m); r.code != kafka.ErrNone || strings.Count(log.String(), "\n") != 1 {
 		t.Errorf("%+v, log:\n%s", r, &log)
+	}
+}
+
+func TestBlocksBelowAFloorAreDropped(t *testing.T) {
+	for name, taken := range map[string]int{"the current block": 1, "the next block too": 950} {
+		c := &controller{size: 1000}
+		m, _ := manager(c)
+		for range taken {
+			next(m)
+		}
+		c.floor = 5000
+		c.first = 5000
+		if first, second := next(m), next(m); first.id != 5000 || second.id != 5001 {
+			t.Errorf("%s: got %+v and %+v", name, first, second)
+		}
+	}
+}
+
+func TestABlockAboveANewFloorIsKept(t *testing.T) {
+	c := &controller{size: 1000, first: 5000}
+	m, _ := manager(c)
+	next(m)
+	c.floor = 5000
+	if r := next(m); r.id != 5001 {
+		t.Errorf("got %+v", r)
+	}
+}
+
+func TestABlockThatWasOnItsWayWhenTheFloorRoseIsReplaced(t *testing.T) {
+	c := &controller{size: 1000, hold: true}
+	m, _ := manager(c)
+	m.Prefetch()
+	c.floor = 5000
+	r := next(m)
+	c.answer()
+	c.first = 5000
+	c.answer()
+	if r.id != 5000 {
+		t.Errorf("got %+v", r)
+	}
+}
+
+func TestAControllerThatIgnoresTheFloorStillServesProducers(t *testing.T) {
+	c := &controller{size: 1000, floor: 5000}
+	m, _ := manager(c)
+	if first, second := next(m), next(m); first.id != 0 || second.id != 1 || c.asked != 1 {
+		t.Errorf("got %+v and %+v from %d blocks", first, second, c.asked)
 	}
 }

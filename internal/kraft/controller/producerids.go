@@ -12,7 +12,7 @@ import (
 // producerBlock is how many producer ids a broker gets at once.
 const producerBlock = 1000
 
-// AllocateProducerIDs serves AllocateProducerIds v0 (KIP-730).
+// AllocateProducerIDs serves AllocateProducerIds v0 (KIP-730). No block begins below kafka.ProducerIDFloorKey.
 func (c *Controller) AllocateProducerIDs(ctx Context, req *kmsg.AllocateProducerIDsRequest, done func(*kmsg.AllocateProducerIDsResponse)) {
 	answer := req.ResponseKind().(*kmsg.AllocateProducerIDsResponse)
 	c.submit(operation{
@@ -22,7 +22,8 @@ func (c *Controller) AllocateProducerIDs(ctx Context, req *kmsg.AllocateProducer
 			if refused := a.checkEpoch(id, epoch); refused != nil {
 				return decision{}, refused
 			}
-			first := max(a.image.NextProducerID, 0)
+			settings, _ := a.resolved()
+			first := max(a.image.NextProducerID, kafka.ProducerID(settings.Producers.IDFloor))
 			if first > math.MaxInt64-producerBlock {
 				return decision{}, refuse(kafka.ErrUnknownServerError, "Exhausted all producerIds as the next block's end producerId has exceeded the int64 type limit")
 			}

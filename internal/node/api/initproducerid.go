@@ -29,6 +29,7 @@ func (b *Broker) initProducerID(c *call) {
 		b.Transactions.InitProducerID(txn.InitProducerID{
 			TransactionalID: *req.TransactionalID, TimeoutMs: req.TransactionTimeoutMillis,
 			ProducerID: kafka.ProducerID(req.ProducerID), Epoch: kafka.ProducerEpoch(req.ProducerEpoch),
+			Floor: kafka.ProducerID(b.Effective().Producers.IDFloor),
 		}, func(p txn.Producer) {
 			if p.Code != kafka.ErrNone {
 				refuse(p.Code)

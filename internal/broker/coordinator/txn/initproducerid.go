@@ -18,6 +18,9 @@ type InitProducerID struct {
 	// Fresh is a producer id that nobody has, for where one is needed; see
 	// NeedsProducerID.
 	Fresh kafka.ProducerID
+	// Floor is the lowest producer id that the cluster issues. One below it may also belong to a
+	// producer that has come from another cluster, so a producer that begins does not inherit it.
+	Floor kafka.ProducerID
 }
 
 // Producer is the answer to who asks for a producer id and epoch: an error, or both.
@@ -52,7 +55,10 @@ func (c *Core) NeedsProducerID(r *InitProducerID) bool {
 
 // rotates says whether a producer that comes gets another producer id.
 func (t *transaction) rotates(r *InitProducerID) bool {
-	return t.exhausted() && (!r.continues() || r.Epoch == t.epoch)
+	if r.continues() {
+		return t.exhausted() && r.Epoch == t.epoch
+	}
+	return t.exhausted() || t.producer < r.Floor
 }
 
 // InitProducerID serves one. A producer that begins fences all earlier ones of its

@@ -105,6 +105,7 @@ func (s *stage) init(c script.Command) {
 	r := InitProducerID{
 		TransactionalID: c.Word(0), TimeoutMs: int32(c.Int("timeout", 60_000)),
 		ProducerID: kafka.ProducerID(c.Int("id", -1)), Epoch: kafka.ProducerEpoch(c.Int("epoch", -1)), Fresh: kafka.NoProducerID,
+		Floor: kafka.ProducerID(c.Int("floor", 0)),
 	}
 	if s.NeedsProducerID(&r) {
 		r.Fresh = s.newID()
