@@ -48,7 +48,7 @@ func (s *site) readOffsets() (found clusterOffsets) {
 func byPartition(listed kadm.ListedOffsets) map[partition]int64 {
 	offsets := map[partition]int64{}
 	listed.Each(func(o kadm.ListedOffset) {
-		if o.Topic != kafka.StandbyStateTopic {
+		if !kafka.IsStandbyTopic(o.Topic) {
 			offsets[partition{topic: o.Topic, index: o.Partition}] = o.Offset
 		}
 	})

@@ -12,8 +12,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// standbyStateTopic is the follower's own topic, which a restored cluster does not have.
-const standbyStateTopic = "__barnabas_standby"
+// These are the follower's own topics, which a restored cluster does not have.
+const (
+	standbyStateTopic  = "__barnabas_standby"
+	standbyPointsTopic = "__barnabas_standby_points"
+)
 
 // contents is all that clients can find in a cluster.
 type contents struct {
@@ -42,6 +45,7 @@ func (s *site) readContents() (c *contents) {
 func (c *contents) addTopics(ctx context.Context, admin *kadm.Client) ([]string, error) {
 	topics, err := admin.ListTopics(ctx)
 	delete(topics, standbyStateTopic)
+	delete(topics, standbyPointsTopic)
 	for name, t := range topics {
 		c.facts["topic "+name] = fmt.Sprintf("%d partitions with %d replicas", len(t.Partitions), t.Partitions.NumReplicas())
 	}

@@ -261,7 +261,7 @@ func (s *site) diskUsage() map[string]int64 {
 		sizes[wholeDisk] += info.Size()
 		log := filepath.Base(filepath.Dir(path))
 		for _, name := range append(slices.Collect(maps.Keys(agingTopics())), temporaryPrefix, standbyStateTopic) {
-			if strings.HasPrefix(log, name) && !strings.HasSuffix(log, "-delete") {
+			if strings.HasPrefix(log, name) && !strings.HasPrefix(log, standbyPointsTopic) && !strings.HasSuffix(log, "-delete") {
 				sizes[name] += info.Size()
 			}
 		}
@@ -331,6 +331,7 @@ func (d *diskDrill) checkLeftovers() {
 		source, sourceErr := kadm.NewClient(d.source.client).ListTopics(d.t.Context())
 		standby, standbyErr := kadm.NewClient(d.standby.client).ListTopics(d.t.Context())
 		delete(standby, standbyStateTopic)
+		delete(standby, standbyPointsTopic)
 		if err := errors.Join(sourceErr, standbyErr); err != nil || !slices.Equal(source.Names(), standby.Names()) {
 			return errors.Join(err, fmt.Errorf("the source has %v, and the standby %v", source.Names(), standby.Names()))
 		}

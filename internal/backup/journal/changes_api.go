@@ -1,6 +1,10 @@
 package journal
 
-import "barnabas/internal/backup/state"
+import (
+	"reflect"
+
+	"barnabas/internal/backup/state"
+)
 
 // Changes is the difference between two states, with the JSON that an entry has for it. A standby stores its
 // copy of a point in the same form.
@@ -12,8 +16,11 @@ type Table[K comparable, V any] = table[K, V]
 // ChangesBetween returns what turns one state into another.
 func ChangesBetween(before, after *state.State) Changes { return changesBetween(before, after) }
 
-// ChangedRows returns what turns one map into another, in the order of compare.
+// ChangedRows returns what turns one map into another, in the order of compare. It takes no time for one map.
 func ChangedRows[K comparable, V any](before, after map[K]V, compare func(a, b K) int) Table[K, V] {
+	if reflect.ValueOf(before).UnsafePointer() == reflect.ValueOf(after).UnsafePointer() {
+		return Table[K, V]{}
+	}
 	return changedRows(before, after, compare)
 }
 

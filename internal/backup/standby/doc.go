@@ -14,6 +14,7 @@
 //   - The writer is the one follower or promotion that may change the standby at a time.
 //   - The saved state is what the writer keeps in a topic of the standby. A session is what it knows about the
 //     standby in memory, and a round applies one point within a session.
+//   - The saved point is the standby's own copy of what a promotion reads from the backup (package savedpoint).
 //   - A copy is one reading of a partition's log by the backup, and extents say which copy has which offsets. The
 //     backup renews the copy of a compacted log by reading the log again.
 //   - A history is one sequence of records that a partition has had. To reload a partition is to empty it, and to
@@ -37,6 +38,7 @@
 //  6. A planned promotion reports no loss only if the source equals its point before and after the release.
 //  7. An ACL with which a promotion denies writes at the source does not reach the standby.
 //  8. A standby follows one backup, and a follower never goes back to an older point.
+//  9. The saved point covers each record of a followed partition, so that a promotion needs no backup.
 //
 // # Files
 //
@@ -44,6 +46,7 @@
 //	follower.go     looks for new points, and applies them
 //	writer.go       the group that chooses the writer
 //	saved_state.go  what is kept in the standby's own topic
+//	saved_point.go  the steps that keep the saved point, and keep a round whole
 //	session.go      the steps that apply one point
 //	topics.go       creates, extends and configures topics
 //	deleted.go      keeps and removes the topics that the source has deleted
@@ -55,6 +58,7 @@
 //	promotion.go    the request, the report, and which points are promoted
 //	promotion_plan.go     what a promotion tells its user, and the restores that it runs
 //	promotion_execute.go  the order of its changes
+//	promotion_alone.go    a promotion from the saved point, without the backup
 //	source.go       reads the source for a planned promotion, and waits for it
 //	differences.go  compares the source with a point
 //	share_groups.go finds the acknowledgements that a start offset does not show

@@ -222,6 +222,8 @@ func (f *Follower) applyNewest(ctx context.Context, s *session) error {
 	if err := s.saveStandby(ctx, standby); err != nil {
 		return err
 	}
+	ctx, stop := withGrace(ctx, s.stillWriter)
+	defer stop()
 	result, err := s.apply(ctx, f.backup, point, f.scopeIn(s.saved))
 	f.update(func(status *Status) { status.Reloads += result.reloads })
 	if err == nil && point.IsCut() && len(result.failures) == 0 {

@@ -139,6 +139,9 @@ func (r *round) reload(ctx context.Context, partitions []*partition, cause strin
 		*p = partition{name: p.name, source: p.source, extents: r.pointPartition(p).Extents}
 		r.reloads++
 	}
+	if err := r.saver.restart(ctx, partitions); err != nil {
+		return err
+	}
 	return r.saveExtents(ctx)
 }
 

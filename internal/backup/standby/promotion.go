@@ -12,6 +12,8 @@ import (
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/journal"
 	"barnabas/internal/backup/restore"
+	"barnabas/internal/backup/restore/archive"
+	"barnabas/internal/backup/standby/savedpoint"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/ptr"
 	"barnabas/internal/base/sorting"
@@ -20,7 +22,7 @@ import (
 
 // PromotionOptions are the inputs of a promotion.
 type PromotionOptions struct {
-	// Cluster is the standby, and Backup the store that it follows.
+	// Cluster is the standby, and Backup the store that it follows. Without one, the saved point is promoted.
 	Cluster *inspect.Cluster
 	Backup  *bucket.Bucket
 	Selection
@@ -98,6 +100,8 @@ type savedPromotion struct {
 	Parts        []part `json:"parts"`
 	Planned      bool   `json:"planned,omitempty"`
 	OffsetMargin *int64 `json:"offsetMargin,omitempty"`
+	// WithoutBackup is set once it has used the saved point.
+	WithoutBackup bool `json:"withoutBackup,omitempty"`
 	// Finished is when the last topic was released. Losses has the first maxSavedLosses of the result.
 	Finished time.Time `json:"finished,omitzero"`
 	Losses   []string  `json:"losses,omitempty"`
@@ -153,7 +157,10 @@ func (s *savedState) unfinishedPromotion() (savedPromotion, bool) {
 // promotion is one look at the standby and the backup, with what a request would promote.
 type promotion struct {
 	PromotionOptions
+	// points are those of backup or of view. The other one is nil.
+	points archive.Points
 	backup *journal.Reader
+	view   *savedpoint.View
 	saved  *savedState
 	topics map[string]*topic
 	// keptDeleted has the source's ids of the deleted topics that the standby had before the promotion.
@@ -168,24 +175,33 @@ type promotion struct {
 	continues bool
 }
 
-// readBackup sets backup and newest. It reads up to a damaged entry if it must, as a restore does.
+// readBackup sets backup, points and newest. It reads up to a damaged entry if it must, as a restore does.
 func (p *promotion) readBackup(ctx context.Context) (err error) {
+	if err := inspect.Reach(ctx, p.Backup); err != nil {
+		return &StoreError{Err: err}
+	}
 	p.backup, err = journal.Open(ctx, locationOf(p.Backup))
 	if errors.Is(err, journal.ErrDamaged) {
 		p.backup, err = journal.OpenIntact(ctx, locationOf(p.Backup))
 	}
 	if err == nil {
+		p.points = archive.PointsOf(p.backup)
 		p.newest = p.backup.Newest()
 		err = checkPoint(p.saved, p.backup, p.newest)
 	}
 	if err != nil {
-		return fmt.Errorf("--from: %w", err)
+		return &StoreError{Err: err}
 	}
 	return nil
 }
 
 // newPromotion decides what is promoted, and from which points.
-func newPromotion(ctx context.Context, o PromotionOptions, saved *savedState) (p *promotion, err error) {
+func newPromotion(ctx context.Context, o PromotionOptions, saved *savedState) (*promotion, error) {
+	return newPromotionAs(ctx, o, saved, nil)
+}
+
+// newPromotionAs is newPromotion for the writer, which has a session.
+func newPromotionAs(ctx context.Context, o PromotionOptions, saved *savedState, writer *session) (p *promotion, err error) {
 	p = &promotion{PromotionOptions: o, saved: saved, number: len(saved.promotions)}
 	if unfinished, found := saved.unfinishedPromotion(); found && !unfinished.equal(o.Selection) {
 		return nil, fmt.Errorf("the promotion of %s was interrupted; run that one again first", unfinished.describe())
@@ -203,22 +219,27 @@ func newPromotion(ctx context.Context, o PromotionOptions, saved *savedState) (p
 	if p.isFinished() {
 		return p, p.checkMargin()
 	}
-	if err := p.readBackup(ctx); err != nil {
-		return nil, err
-	}
 	p.topics, err = readTopics(ctx, o.Cluster, nil)
 	if err != nil {
 		return nil, err
-	}
-	p.keptDeleted = map[state.ID]bool{}
-	for _, t := range deletedAtSource(p.topics, p.newest) {
-		p.keptDeleted[t.source] = true
 	}
 	// A planned promotion adds no margin, and appends nothing that a later point could contradict. If it was
 	// interrupted before it released a topic, it therefore starts over with the newest point. Continuing with its
 	// old point would lose what the source has accepted since the interruption.
 	if p.record.Planned && !p.hasReleasedAny() {
 		p.continues = false
+	}
+	if p.usesSavedPoint() {
+		err = readSavedPoint(ctx, p, writer)
+	} else {
+		err = p.readBackup(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	p.keptDeleted = map[state.ID]bool{}
+	for _, t := range deletedAtSource(p.topics, p.newest) {
+		p.keptDeleted[t.source] = true
 	}
 	if p.continues {
 		return p, p.checkMargin()
@@ -275,8 +296,13 @@ func (p *promotion) chooseParts() error {
 		chosen.Exclude = slices.Compact(chosen.Exclude)
 	}
 	for _, name := range p.Topics {
-		if _, _, exists := p.newest.TopicNamed(name); !exists {
+		id, _, exists := p.newest.TopicNamed(name)
+		if !exists {
 			return p.refuseUnknown(name)
+		}
+		// The follower has left the topics of an interrupted planned promotion at that one's point.
+		if p.view != nil {
+			chosen.Point = min(chosen.Point, p.view.NumberOf(id))
 		}
 	}
 	p.record.Parts = []part{chosen}
@@ -320,9 +346,13 @@ func (p *promotion) pointOf(ctx context.Context, of part) (state.Point, error) {
 	if of.Point == p.newest.Number {
 		return p.newest, nil
 	}
-	point, err := p.backup.Point(ctx, of.Point)
-	if err != nil {
-		return point, fmt.Errorf("--from: %w", err)
+	point, err := p.points.Point(ctx, of.Point)
+	switch {
+	case err == nil:
+		return point, nil
+	case p.view != nil:
+		// The point may well be in the backup, so the error must not count as its expiry.
+		return point, errors.New(err.Error() + "; give the backup's store with --from")
 	}
-	return point, nil
+	return point, fmt.Errorf("--from: %w", err)
 }

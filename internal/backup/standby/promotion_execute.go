@@ -77,7 +77,7 @@ func promoteAsWriter(ctx context.Context, o PromotionOptions, stillWriter func()
 	e := &execution{session: s}
 	defer func() { e.session.close() }()
 	// Another promotion may have run since the first look.
-	e.promotion, err = newPromotion(ctx, o, s.saved)
+	e.promotion, err = newPromotionAs(ctx, o, s.saved, s)
 	if err != nil {
 		return nil, err
 	}
@@ -109,7 +109,7 @@ func (e *execution) begin(ctx context.Context) (*Report, error) {
 		}
 		return report, fmt.Errorf("%w: %w", errNothingPromoted, errors.Join(err, undoErr))
 	}
-	if err := e.session.save(ctx, change{kind: kindPromotion, subject: e.number, value: e.record}); err != nil {
+	if err := savePromotion(ctx, e); err != nil {
 		return report, fmt.Errorf("the promotion may have begun, and the same command continues it: %w", err)
 	}
 	return report, nil
@@ -216,6 +216,11 @@ func (e *execution) applyPartsOnce(ctx context.Context) error {
 func (e *execution) finish(ctx context.Context, report *Report) error {
 	if len(report.Problems) > 0 {
 		return errProblems
+	}
+	if e.view != nil && !e.record.WithoutBackup {
+		if err := savePromotion(ctx, e); err != nil {
+			return err
+		}
 	}
 	for _, plan := range report.Restores {
 		if err := e.session.stillWriter(); err != nil {

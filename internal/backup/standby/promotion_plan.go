@@ -140,6 +140,7 @@ func (p *promotion) plan(ctx context.Context) (*Report, error) {
 		report.Warnings = append(report.Warnings, plan.Warnings...)
 		report.Losses = append(report.Losses, plan.Losses...)
 		report.Problems = append(report.Problems, plan.Problems...)
+		describeSavedPoint(report, p.view, point)
 		p.describeWindow(report, plan)
 		p.describeSharedGroups(report, part, point)
 	}
@@ -169,8 +170,12 @@ func (p *promotion) skipsACLs() bool { return p.SkipACLs || p.saved.standby.Skip
 func (p *promotion) replicas() int { return cmp.Or(p.Replicas, p.saved.standby.Replicas) }
 
 func (p *promotion) restoreOptions(of part, point state.Point) restore.Options {
+	var points archive.Points
+	if p.view != nil {
+		points = p.view
+	}
 	return restore.Options{
-		Cluster: p.Cluster, Source: p.Backup, Generation: of.Point, Topics: of.Topics, Exclude: of.Exclude,
+		Cluster: p.Cluster, Source: p.Backup, Points: points, Generation: of.Point, Topics: of.Topics, Exclude: of.Exclude,
 		AllowGaps: p.AllowGaps, SkipACLs: p.skipsACLs(), SkipOffsets: p.SkipOffsets, OffsetMargin: p.record.OffsetMargin, Replicas: p.replicas(),
 		Rules:       p.describeStandby(of, point).Rules(),
 		Parallelism: groupsAtATime, Progress: p.Progress,
@@ -208,7 +213,7 @@ func (p *promotion) describeWindow(report *Report, plan *restore.Plan) {
 	since := cmp.Or(plan.Complete, plan.Time)
 	report.warn("The window of loss begins at %s, which was %v ago. What the source acknowledged from then until it failed may be missing. "+
 		"Make sure that clients cannot write to the source if it returns.", formatTime(since), time.Since(since).Round(time.Second))
-	if plan.Generation < p.saved.standby.Point && !p.continues {
+	if plan.Generation < p.saved.standby.Point && !p.continues && p.view == nil {
 		report.warn("The standby has restore point %d, but the store's newest is %d. Each partition that has later records is loaded again.", p.saved.standby.Point, plan.Generation)
 	}
 }
@@ -216,7 +221,7 @@ func (p *promotion) describeWindow(report *Report, plan *restore.Plan) {
 // describeLag says how much a promotion may have to load itself.
 func (p *promotion) describeLag(report *Report) {
 	switch complete := p.saved.standby.CompleteUpTo; {
-	case p.continues || p.Deleted:
+	case p.continues || p.Deleted || p.view != nil:
 	case complete.IsZero():
 		report.warn("The follower has not caught up yet. The promotion loads the rest from the backup, which can take as long as a restore.")
 	default:
@@ -237,6 +242,9 @@ func (p *promotion) describeDeleted(report *Report) {
 		case !p.record.Parts[0].selects(t.Name):
 		case !nameInUse:
 			kept = append(kept, t.Name)
+		case p.view != nil:
+			report.problem("The source deleted topic %s, and has a new topic with that name, whose records only the backup has. "+
+				"Promote the old one first with --topic %[1]s --deleted, or use --exclude, or delete it on the standby to get the new one empty.", t.Name)
 		case inBackup:
 			report.warn("The source deleted topic %s by %s, and has a new topic with that name. The standby has the old one. This promotion replaces it by the new one, which it loads from the backup. "+
 				"To promote the old one instead, first run the promotion with --topic %[1]s --deleted. Afterwards only barnabas cluster restore --topic %[1]s --generation %[3]d --as NAME brings it back.",

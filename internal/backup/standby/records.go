@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/backup/apply"
 	"barnabas/internal/backup/importer"
 	"barnabas/internal/backup/journal"
+	"barnabas/internal/backup/standby/savedpoint"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
@@ -19,16 +20,6 @@ import (
 // maxCoveredGap is the most markers and aborted offsets that the last batch of a round covers. A longer
 // gap is left open until a record follows, so that it is written as a whole, with a single empty batch.
 const maxCoveredGap = 100
-
-// finishedEnd returns the offset below which all transactions of a partition are finished (invariant 1).
-// The point lists those that are open or left out. One that it includes before its marker has arrived counts too.
-func finishedEnd(saved state.Partition) kafka.Offset {
-	end := saved.End
-	for _, t := range saved.Transactions {
-		end = min(end, t.First)
-	}
-	return end
-}
 
 // importRecords appends what the partitions lack.
 //
@@ -126,7 +117,7 @@ func (r *round) planTransfer() (*transfer, state.Point) {
 	for p := range r.partitions {
 		saved := r.pointPartition(p)
 		from := max(p.next, saved.Start)
-		until := finishedEnd(saved)
+		until := savedpoint.FinishedEnd(saved) // invariant 1
 		if p.awaitsReload || from >= until {
 			continue
 		}
@@ -148,6 +139,10 @@ func (r *round) readBatches(ctx context.Context, add apply.AddBatches, t *transf
 		}
 		return nil
 	}
+	ahead := readAhead{free: readAheadBytes, next: func(name kafka.TopicPartition, batches []byte) error {
+		r.imported(len(batches))
+		return add(name, batches)
+	}}
 	for runs, err := range r.backup.ReadRecent(ctx, point, t.from, t.until, stop) {
 		if err != nil {
 			return nil, fmt.Errorf("read the backup: %w", err)
@@ -157,14 +152,13 @@ func (r *round) readBatches(ctx context.Context, add apply.AddBatches, t *transf
 			if t.damage[run.Partition] != nil || len(batches) == 0 {
 				continue
 			}
-			if err := add(t.partitions[run.Partition].name, batches); err != nil {
+			if err := ahead.add(t.partitions[run.Partition].name, batches); err != nil {
 				return nil, err
 			}
 			t.appended[run.Partition] = end
-			r.imported(len(batches))
 		}
 	}
-	return t.coverGaps(), nil
+	return t.coverGaps(), ahead.flush()
 }
 
 // upToLastRecord drops the empty batches at the end of some batches, and returns the offset after the others. Those

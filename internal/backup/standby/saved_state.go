@@ -41,6 +41,7 @@ import (
 // In a promotion, topics, exclude and deleted are the command's selection; without topics and deleted, it is the
 // whole cluster. parts has at least one point, each with the topics that are promoted from it, or with those to
 // exclude. planned is set if the source takes part. offsetMargin is the requested margin, or -1 for an estimate.
+// withoutBackup is set once it has used the saved point in place of the backup.
 // finished is when the last topic was released; without it, the promotion is running or was interrupted. losses has
 // the first 20 losses of its result, as sentences.
 //

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -14,6 +15,7 @@ import (
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/journal"
 	"barnabas/internal/backup/restore"
+	"barnabas/internal/backup/standby/savedpoint"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/retry"
 	"barnabas/internal/protocol/adminconn"
@@ -22,6 +24,7 @@ import (
 
 // A session applies a point in these steps, each of which compares the point with the standby:
 //
+//   - It saves the point in the standby, and after the imports what each partition has reached (package savedpoint).
 //   - It applies ACLs and quotas, before any topic that they protect exists.
 //   - It deletes, creates, extends and configures topics. A topic that fails does not stop the others, and neither
 //     does a name that a topic of the standby's own has taken.
@@ -42,8 +45,10 @@ type session struct {
 	// stillWriter returns an error if another process may have become the writer.
 	stillWriter func() error
 	saved       *savedState
-	producer    *client.Producer
-	configurer  restore.TopicConfigurer
+	// savedPoint is nil until it is needed.
+	savedPoint *savedpoint.Log
+	producer   *client.Producer
+	configurer restore.TopicConfigurer
 	// imported gets the size of each run of batches that is imported.
 	imported func(bytes int)
 	// topics has all topics of the standby, by name.
@@ -137,6 +142,7 @@ type round struct {
 	outcome
 	backup *journal.Reader
 	point  state.Point
+	saver  pointSaver
 	// current has the followed topics of the scope that the point has, in the order of their names.
 	current []*topic
 }
@@ -157,13 +163,20 @@ func (o *outcome) warn(format string, args ...any) {
 	o.warnings = append(o.warnings, fmt.Sprintf(format, args...))
 }
 
-// apply brings the standby to a point. The outcome's counts are valid also with an error.
+// apply brings the standby to a point. The outcome's counts are valid also with an error. Without a backup, it
+// leaves the records as they are.
 func (s *session) apply(ctx context.Context, backup *journal.Reader, point state.Point, within scope) (outcome, error) {
 	r := &round{session: s, scope: within, backup: backup, point: point}
+	r.saver.round = r
 	steps := []func(context.Context) error{
 		r.followProducerIDs, r.followAccess,
 		r.listTopics, r.removeDeletedTopics, r.addTopics, r.configureTopics,
-		r.readEnds, r.checkHistories, r.importRecords, r.adoptRenewedCopies, r.raiseLogStarts,
+	}
+	recordSteps := []func(context.Context) error{
+		r.readEnds, r.saver.prepare, r.checkHistories, r.importRecords, r.saver.finish, r.adoptRenewedCopies, r.raiseLogStarts,
+	}
+	if backup != nil {
+		steps = slices.Insert(append(steps, recordSteps...), 0, r.saver.begin)
 	}
 	for _, step := range steps {
 		if err := s.stillWriter(); err != nil {

@@ -56,7 +56,7 @@ type position struct {
 
 // isClientTopic reports whether a topic of the source is one that clients use.
 func isClientTopic(name string) bool {
-	return !kafka.IsInternalTopic(name) && name != kafka.RemoteLogMetadataTopic && name != kafka.StandbyStateTopic
+	return !kafka.IsInternalTopic(name) && name != kafka.RemoteLogMetadataTopic && !kafka.IsStandbyTopic(name)
 }
 
 func (p *promotion) checkSourceID(ctx context.Context) error {

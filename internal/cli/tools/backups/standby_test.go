@@ -211,7 +211,7 @@ func TestADeletedTopicStaysUntilAPointIsPastItsRetention(t *testing.T) {
 	source.write("kept", "b")
 	source.copyAll()
 	target.follow(source, func(o *standby.Options) { o.DeletedRetention = 0 })
-	testwait.Equal(t, "the topics", fmt.Sprint([]string{kafka.StandbyStateTopic, "accident", "kept"}), func() string {
+	testwait.Equal(t, "the topics", fmt.Sprint([]string{kafka.StandbyStateTopic, kafka.StandbyPointsTopic, "accident", "kept"}), func() string {
 		return fmt.Sprint(slices.DeleteFunc(slices.Sorted(slices.Values(must(target.Admin.ListTopics(t.Context())))), kafka.IsInternalTopic))
 	})
 }
