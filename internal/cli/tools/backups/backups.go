@@ -144,7 +144,7 @@ func Run(args []string, o tool.IO) int {
 		defer disconnect()
 	}
 	exit, err := run(s)
-	if errors.Is(err, objectstore.ErrUnreachable) {
+	if errors.Is(err, objectstore.ErrUnreachable) && !tool.HasOwnHint(err) {
 		err = tool.WithHint(err, "Check that the object store is running, and can be reached from this machine.")
 	}
 	if err != nil {

@@ -7,6 +7,7 @@
 //	store.go          the store that a URL or a file names
 //	restore*.go       cluster restore
 //	promote.go        cluster promote
+//	promote_store.go  its --from, which is optional
 //	points.go         cluster restore-points
 //	verify_backup.go  cluster verify-backup
 //	freshness.go      its --max-age

@@ -18,12 +18,12 @@ import (
 func promoteCommand() command {
 	return command{
 		name: "promote",
-		about: "Usage: barnabas cluster promote --bootstrap-server STANDBY:PORT --from STORE (--source HOST:PORT | --source-lost | --deleted) [--topic TOPIC] [--execute]\n\n" +
+		about: "Usage: barnabas cluster promote --bootstrap-server STANDBY:PORT [--from STORE] (--source HOST:PORT | --source-lost | --deleted) [--topic TOPIC] [--execute]\n\n" +
 			"Opens the topics of a cluster that barnabas standby fills, and gives their groups their offsets. Nothing follows into them afterwards.\n" +
 			"Run it again to continue after an interruption. The exit code is 2 if something is known to be lost, also without --execute.",
 		reach: onlyCluster,
 		options: []options.Option{
-			fromOption(),
+			promoteFromOption(),
 			{Name: "source", Argument: options.Required, Value: "host:port", Help: "For a planned move: the brokers of the old cluster. The command waits until its clients have stopped and the standby has everything."},
 			{Name: "source-config", Argument: options.Required, Value: "property file", Help: "Properties for the clients of --source."},
 			{Name: "deny-writes", Help: "When the source stands still, create ACLs there that deny writes to the promoted topics."},
@@ -59,8 +59,11 @@ func preparePromote(set *options.Set) (func(*session) (int, error), error) {
 	if timeoutErr != nil || o.Timeout < 0 {
 		timeoutErr = errors.New("--timeout must be a duration, such as 90s or 10m")
 	}
-	err := errors.Join(tool.MissingArgument(set, "from"), checkKindOfPromotion(set), tool.Excludes(set, "topic", "exclude"), marginErr, replicasErr, timeoutErr)
-	return func(s *session) (int, error) { return runPromote(s, set, o) }, err
+	err := errors.Join(checkPromotionStore(set), checkKindOfPromotion(set), tool.Excludes(set, "topic", "exclude"), marginErr, replicasErr, timeoutErr)
+	return func(s *session) (int, error) {
+		exit, err := runPromote(s, set, o)
+		return exit, offerStandbyAlone(s, set, o, err)
+	}, err
 }
 
 // checkKindOfPromotion has no default, because a promotion without the source can lose records.
@@ -78,11 +81,11 @@ func checkKindOfPromotion(set *options.Set) error {
 }
 
 func runPromote(s *session, set *options.Set, o standby.PromotionOptions) (exit int, err error) {
-	backup, err := openStore(s.IO, set, "from")
+	backup, closeStore, err := openPromotionStore(s, set)
 	if err != nil {
 		return 0, err
 	}
-	defer backup.Close()
+	defer closeStore()
 	o.Cluster = s.cluster
 	o.Backup = backup.Bucket
 	o.Progress = s.Progressf
