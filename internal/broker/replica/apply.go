@@ -204,7 +204,11 @@ func (m *Manager) settingsFor(c *config.Broker, img *image.Image, topic string, 
 	for _, w := range m.told.New(append(config.TopicWithoutEffect(overrides), unknownTopicKeys(overrides)...)) {
 		m.env.log.Warn("a topic setting has no effect in this release", "key", w.Key, "reason", w.Text, "first_topic", topic)
 	}
-	return m.newSettings(c, topic, overrides)
+	s := m.newSettings(c, topic, overrides)
+	if t := img.Topics.ByName(topic); t != nil {
+		s.importEnds = importEnds(t.ID, overrides)
+	}
+	return s
 }
 
 func (m *Manager) newSettings(c *config.Broker, topic string, overrides map[string]string) *settings {

@@ -88,6 +88,7 @@
 //     known to have led after the request arrived (Led.Leads, Led.Confirm). Committed records need no such check.
 //  17. A leader takes a step that ends its leadership only after a handover: it stops acknowledging alone, and
 //     waits for its in-sync followers. If it gives up on them, it reports so at once.
+//  18. After a release, no record or marker gets an offset below the one that the restore has stored for it.
 //
 // # Files
 //
@@ -135,6 +136,7 @@
 //	produce_remote.go      retries of batches that are only in remote storage
 //	produce_wait.go        answers that wait
 //	import.go              topics that are being restored, and batches that keep their offsets
+//	import_end.go          where the imported records end, and where new ones begin
 //	reset.go               emptying a partition of a followed topic
 //	verify.go              producers whose transaction begins in a partition
 //	leader.go              the leader role: driving package isr

@@ -41,7 +41,7 @@ func (f *FinalReads) LookUpOffset(topic string, replica kafka.BrokerID, isolatio
 
 // OffsetForLeaderEpoch responds to what an OffsetForLeaderEpoch request asks of one partition.
 func (f *FinalReads) OffsetForLeaderEpoch(topic string, replica kafka.BrokerID, q *kmsg.OffsetForLeaderEpochRequestTopicPartition) (out kmsg.OffsetForLeaderEpochResponseTopicPartition) {
-	f.read(topic, q.Partition, replica, func(p *Partition, code kafka.ErrorCode) { out = endOfEpoch(p, code, q) })
+	f.read(topic, q.Partition, replica, func(p *Partition, code kafka.ErrorCode) { out = endOfEpoch(p, code, replica, q) })
 	return out
 }
 

@@ -101,7 +101,8 @@ func (p *Partition) appendMarkers(epoch kafka.LeaderEpoch, markers []kafka.Marke
 	p.holdLocked(r, len(markers))
 	err := r.log.AppendMarkers(r.leaderEpoch, p.env.now().UnixMilli(), r.settings.rules.TimestampType, markers, out)
 	if n := r.log.LogEnd() - before; n > 0 {
-		p.appendedLocked(r, sealed, int64(n)*markerBytes, &e)
+		written := min(int64(n), int64(len(markers))) // n may include a gap
+		p.appendedLocked(r, sealed, written*markerBytes, &e)
 	}
 	r.log.Publish()
 	full := vfs.IsFull(err) && r.log.Usable()

@@ -55,7 +55,7 @@ type movePartition struct {
 }
 
 func (x movePartition) ID() kafka.TopicIDPartition { return x.p.id }
-func (x movePartition) Role() move.Role            { return x.p.role.Load().forMove() }
+func (x movePartition) Role() move.Role            { return x.p.role.Load().forMove(x.p.id.Partition) }
 func (x movePartition) ReportDirectory()           { x.m.reportDirectory(x.p) }
 func (x movePartition) Restore()                   { x.m.restore(x.p) }
 
@@ -69,7 +69,7 @@ func (x movePartition) Swap(target *logmanager.Dir, promote func(move.Role) (*co
 	p := x.p
 	p.mu.Lock()
 	r := p.role.Load()
-	log, err := promote(r.forMove())
+	log, err := promote(r.forMove(p.id.Partition))
 	if log == nil || err != nil {
 		p.mu.Unlock()
 		return false, err
@@ -80,7 +80,7 @@ func (x movePartition) Swap(target *logmanager.Dir, promote func(move.Role) (*co
 	p.role.Store(&next)
 	target.Watch(p.stored(), log)
 	r.log.Abandon() // its readers find it stale and come back to the new role
-	commit(r.forMove())
+	commit(r.forMove(p.id.Partition))
 	p.announceLocked()
 	// The new log is synced to its end. A flush finds that out and completes what waits for it.
 	var e effects
@@ -91,9 +91,9 @@ func (x movePartition) Swap(target *logmanager.Dir, promote func(move.Role) (*co
 	return true, nil
 }
 
-func (r *role) forMove() move.Role {
+func (r *role) forMove(partition int32) move.Role {
 	return move.Role{
 		Opening: r.phase == opening, Online: r.phase == online, Offline: r.phase == offline,
-		Log: r.log, Dir: r.dir.storage(), Config: r.settings.log, DeleteDelay: r.settings.topic.FileDeleteDelay,
+		Log: r.log, Dir: r.dir.storage(), Config: r.settings.logOf(partition), DeleteDelay: r.settings.topic.FileDeleteDelay,
 	}
 }

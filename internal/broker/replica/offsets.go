@@ -158,18 +158,34 @@ func offsetWithEpoch(snap *commitlog.Snapshot, o kafka.Offset) commitlog.Timesta
 }
 
 // endOfEpoch is FinalReads.OffsetForLeaderEpoch for a result of Manager.hosted.
-func endOfEpoch(part *Partition, code kafka.ErrorCode, q *kmsg.OffsetForLeaderEpochRequestTopicPartition) kmsg.OffsetForLeaderEpochResponseTopicPartition {
+func endOfEpoch(part *Partition, code kafka.ErrorCode, replica kafka.BrokerID, q *kmsg.OffsetForLeaderEpochRequestTopicPartition) kmsg.OffsetForLeaderEpochResponseTopicPartition {
 	out := kmsg.NewOffsetForLeaderEpochResponseTopicPartition()
 	out.Partition, out.LeaderEpoch, out.EndOffset = q.Partition, int32(kafka.NoLeaderEpoch), int64(kafka.NoOffset)
 	if code == kafka.ErrNone {
-		r := part.role.Load()
-		if code = r.forClient(kafka.LeaderEpoch(q.CurrentLeaderEpoch)); code == kafka.ErrNone {
-			epoch, end := r.log.Snapshot().EndOffsetForEpoch(kafka.LeaderEpoch(q.LeaderEpoch))
-			out.LeaderEpoch, out.EndOffset = int32(epoch), int64(end)
-		}
+		code = part.endOfEpoch(replica, q, &out)
 	}
 	out.ErrorCode = int16(code)
 	return out
+}
+
+// endOfEpoch fills in out, unless it returns an error.
+func (p *Partition) endOfEpoch(replica kafka.BrokerID, q *kmsg.OffsetForLeaderEpochRequestTopicPartition, out *kmsg.OffsetForLeaderEpochResponseTopicPartition) kafka.ErrorCode {
+	r := p.role.Load()
+	if code := r.forClient(kafka.LeaderEpoch(q.CurrentLeaderEpoch)); code != kafka.ErrNone {
+		return code
+	}
+	var importEnd kafka.Offset
+	if replica == kafka.NoBroker {
+		if r.settings.topic.ClosedToReaders() {
+			// The log is still being loaded, and a consumer would move its position back to that end.
+			return kafka.ErrNotLeaderOrFollower
+		}
+		importEnd = r.settings.importEnd(p.id.Partition).Records
+	}
+	epoch, end := r.log.Snapshot().EndOffsetForReader(kafka.LeaderEpoch(q.LeaderEpoch), importEnd)
+	out.LeaderEpoch = int32(epoch)
+	out.EndOffset = int64(end)
+	return kafka.ErrNone
 }
 
 func (p *Partition) producers() ([]kmsg.DescribeProducersResponseTopicPartitionActiveProducer, kafka.ErrorCode) {

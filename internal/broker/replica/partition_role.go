@@ -149,7 +149,7 @@ func (p *Partition) opened(log *commitlog.Log) bool {
 	}
 	next := *old
 	next.phase, next.log = online, log
-	log.SetConfig(next.settings.log)
+	log.SetConfig(next.settings.logOf(p.id.Partition))
 	next.dir.Watch(p.stored(), log)
 	p.flushed.Store(int64(log.RecoveryPoint()))
 	p.uncompared = true
@@ -173,7 +173,7 @@ func (p *Partition) configure(s *settings) {
 	}
 	p.announceLocked()
 	if next.phase == online {
-		next.log.SetConfig(s.log)
+		next.log.SetConfig(s.logOf(p.id.Partition))
 		next.log.MarkChanged()
 		if p.leader != nil {
 			p.leader.SetMinISR(s.topic.MinInsyncReplicas)

@@ -10,6 +10,7 @@ import (
 	"barnabas/internal/broker/replica/throttle"
 	"barnabas/internal/config"
 	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/protocol/offsetgap"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/storage/commitlog"
 )
@@ -20,6 +21,8 @@ type settings struct {
 	topic config.Topic
 	log   *commitlog.Config
 	rules record.ValidateOptions // what is the same for all requests and partitions
+	// importEnds is empty unless the topic was restored. Use importEnd.
+	importEnds map[int32]offsetgap.End
 
 	// flushEach says that an answer waits for its own bytes to be synced
 	// (flush.messages=1): then the leader counts only what is synced.
@@ -90,7 +93,8 @@ func unknownTopicKeys(overrides map[string]string) (unknown []config.Warning) {
 		switch {
 		case key == "message.timestamp.difference.max.ms":
 			unknown = append(unknown, config.Warning{Key: key, Text: "was removed; set message.timestamp.before.max.ms and message.timestamp.after.max.ms"})
-		case config.TopicKeys().Lookup(key) == nil && !strings.HasPrefix(key, kafka.RestoreFirstEpochPrefix):
+		case strings.HasPrefix(key, kafka.RestoreFirstEpochPrefix), strings.HasPrefix(key, kafka.RestoreEndPrefix):
+		case config.TopicKeys().Lookup(key) == nil:
 			unknown = append(unknown, config.Warning{Key: key, Text: "is not a known key and has no effect"})
 		}
 	}

@@ -112,6 +112,10 @@ func (a *active) alterConfig(change *ConfigChange, o AlterConfigsOptions) ([]met
 		if slices.ContainsFunc(change.Ops, isReset) {
 			return a.resetPartitions(change, existing)
 		}
+		if slices.ContainsFunc(change.Ops, isImportEnd) {
+			return a.setImportEnds(change, existing)
+		}
+		omitImportEnds(change, existing)
 		// The first epochs are no settings, so AlterConfigs does not replace them.
 		maps.DeleteFunc(existing, func(key, _ string) bool { return isFirstEpochKey(key) })
 	}

@@ -81,7 +81,7 @@
 //	handover.go       brokers' leases, and the wait for them before a planned change of leaders
 //	leader_resignation.go a leader that is cut off from its followers, and asks to be replaced
 //	leader_recovery.go leaders that may lack records, and their comparison of logs
-//	topics_*.go       create, restore, reset, delete, more partitions; assignments.go: replicas of new ones
+//	topics_*.go       create, restore, reset, import ends, delete, more partitions; assignments.go: replicas of new ones
 //	topics_replicas.go the default replication factor, and the wait for the brokers of a new cluster
 //	topics_keyed.go   the topics whose number of partitions must not change
 //	tiered_brokers.go which brokers may host tiered topics

@@ -46,6 +46,14 @@ func (p Partition) Size() (offsets int64) {
 	return offsets
 }
 
+// End returns the offset after the last gap, or 0.
+func (p Partition) End() kafka.Offset {
+	if len(p) == 0 {
+		return 0
+	}
+	return p[len(p)-1].End
+}
+
 // Within returns the parts of the gaps from first up to end.
 func (p Partition) Within(first, end kafka.Offset) (parts Partition) {
 	for _, gap := range p {

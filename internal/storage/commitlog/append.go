@@ -103,6 +103,13 @@ func (l *Log) append(from origin, epoch kafka.LeaderEpoch, now kafka.TimestampMs
 		if out[i].Err != kafka.ErrNone || out[i].Duplicate {
 			continue
 		}
+		if l.end < l.nextOffset() {
+			err = l.fillGap(epoch, now, r.header.MaxTimestamp)
+			l.startRun(r, i)
+			if err != nil {
+				break
+			}
+		}
 		facts := l.factsOf(r)
 		if l.act.mustRoll(l.config.Load(), l.active().base, facts, now) {
 			if err = l.writeRun(r); err != nil {
@@ -182,7 +189,7 @@ func (l *Log) admit(r *run, from origin, b record.Batch, guard producerstate.Gua
 		EpochStart: l.epochs.latestStart(), AfterRefusal: l.afterRefusal(now),
 	}
 	joined := p.JoinedBy(h) // Admit changes p
-	if code := r.producers.Admit(&l.producers, h, l.end, checks); code != kafka.ErrNone {
+	if code := r.producers.Admit(&l.producers, h, l.nextOffset(), checks); code != kafka.ErrNone {
 		refused.Err = code
 		if code == kafka.ErrOutOfOrderSequenceNumber {
 			refused.RemoteBelow = l.remoteBelow(h, p)

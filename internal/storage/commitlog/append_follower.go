@@ -122,7 +122,7 @@ func (l *Log) followRun(r *run, headers []record.Header, raw []byte, now kafka.T
 		whole.maxTimestamp = max(whole.maxTimestamp, h.MaxTimestamp)
 		n++
 	}
-	if l.act.mustRoll(c, l.active().base, whole, now) {
+	if l.act.mustRoll(c, l.active().base, whole, now) || c.endsGap(&headers[0]) {
 		// A gap that compaction left before the batch goes inside the new segment, where
 		// recovery does not take it for a loss (Options.Adjoining).
 		base := l.end

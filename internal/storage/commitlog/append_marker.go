@@ -66,6 +66,13 @@ func (r *markerRun) append(markers []kafka.Marker, out []Appended) (n int, err e
 			l.act, l.end = before, end
 			return 0, err
 		}
+		if l.end < l.nextOffset() {
+			if err := l.fillGap(r.epoch, r.now, r.now); err != nil {
+				return 0, err
+			}
+			before = l.act
+			end = l.end
+		}
 		b.SetBaseOffset(l.end)
 		b.SetLeaderEpoch(r.epoch)
 		h := b.Header()

@@ -85,6 +85,7 @@
 //	append_marker.go    transaction markers
 //	refusals.go         refused batches, which later ones of their producers must not overtake
 //	append_import.go    batches that keep their offsets
+//	append_gap.go       the unused offsets before the first new batch of a restored log
 //	append_follower.go  appends of a follower
 //	active.go           the active segment; the rules for indexes and rolls
 //	roll.go             a new segment

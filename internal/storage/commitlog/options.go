@@ -37,6 +37,8 @@ type Config struct {
 	Preallocate        bool  // preallocate
 	// MinSegmentAgeMs is how long a segment stays active, by the clock, before SegmentMs can end it.
 	MinSegmentAgeMs int64
+	// MinNextOffset is the lowest offset that a leader gives to a batch. Empty batches fill the gap below it.
+	MinNextOffset kafka.Offset
 	// Compacted says that cleanup.policy includes compact. A gap between two batches then proves
 	// no damage, wherever it is: a follower copies gaps before any checkpoint covers them.
 	Compacted bool

@@ -67,6 +67,16 @@ func (s *Snapshot) EndOffsetForEpoch(epoch kafka.LeaderEpoch) (kafka.LeaderEpoch
 	return s.epochs.endOffset(epoch, s.end)
 }
 
+// EndOffsetForReader is EndOffsetForEpoch for a log whose records below importEnd were copied from another log. An
+// epoch that is older than all of this log may be one of the other, so it ends with those records.
+func (s *Snapshot) EndOffsetForReader(epoch kafka.LeaderEpoch, importEnd kafka.Offset) (kafka.LeaderEpoch, kafka.Offset) {
+	found, end := s.EndOffsetForEpoch(epoch)
+	if found != kafka.NoLeaderEpoch && epoch < s.epochs[0].Epoch {
+		end = max(end, min(importEnd, s.end))
+	}
+	return found, end
+}
+
 // LatestEpoch is the newest epoch, or NoLeaderEpoch.
 func (s *Snapshot) LatestEpoch() kafka.LeaderEpoch { return s.epochs.latest() }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/protocol/offsetgap"
 	"barnabas/internal/protocol/record"
 	"barnabas/internal/storage/commitlog"
 )
@@ -26,10 +27,22 @@ const (
 	lastVersionWithoutLoneFillers = 10
 )
 
+// fromConsumer reports whether the fetch is neither that of a broker nor that of a tool which inspects replicas.
+func (f *Fetch) fromConsumer() bool {
+	return !f.fromFollower() && !f.comparing() && f.replica != DebugReplica
+}
+
+// importEnd returns the end of the import as it applies to the fetch. Only consumers have positions in another log.
+func (f *Fetch) importEnd(r Role) offsetgap.End {
+	if !f.fromConsumer() {
+		return offsetgap.End{}
+	}
+	return r.ImportEnd
+}
+
 // skipsFillers reports whether the response must begin with a batch that has records, if there is one.
 func (f *Fetch) skipsFillers() bool {
-	isConsumer := !f.fromFollower() && !f.comparing() && f.replica != DebugReplica
-	return isConsumer && f.Request.Version <= lastVersionToSkipFillers
+	return f.fromConsumer() && f.Request.Version <= lastVersionToSkipFillers
 }
 
 // readRecords reads the entry's partition at its fetch offset, from the local log or from remote storage.
@@ -37,7 +50,7 @@ func (f *Fetch) skipsFillers() bool {
 // does at the log end. The number of reads is limited by the largest gap of an import.
 func (srv *Server) readRecords(f *Fetch, e *readEntry, snap *commitlog.Snapshot, limit int) error {
 	upTo := f.readEnd(snap)
-	for from := e.slot.FetchOffset; ; {
+	for from := min(e.slot.FetchOffset, snap.LogEnd()); ; {
 		available := f.read.available
 		final := f.read.final
 		err := e.read(f, snap, from, upTo, limit)

@@ -8,6 +8,7 @@ import (
 	"barnabas/internal/broker/replica/isr"
 	"barnabas/internal/broker/replica/purgatory"
 	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/protocol/offsetgap"
 	"barnabas/internal/storage/commitlog"
 )
 
@@ -138,7 +139,7 @@ func (srv *Server) reportFollower(f *Fetch, e *readEntry, r Role, woken *purgato
 	v := &e.slot.Value
 	part := v.partition
 	snap := r.Log.Snapshot()
-	if code := e.checkOffset(snap); code != kafka.ErrNone {
+	if code := e.checkOffset(snap, offsetgap.End{}); code != kafka.ErrNone {
 		return e.refuse(code)
 	}
 	if e.out.DivergingEpoch.Epoch >= 0 {

@@ -4,6 +4,7 @@ import (
 	"barnabas/internal/broker/replica/isr"
 	"barnabas/internal/broker/replica/purgatory"
 	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/protocol/offsetgap"
 	"barnabas/internal/remotelog"
 	"barnabas/internal/storage/commitlog"
 )
@@ -74,6 +75,8 @@ type Role struct {
 	Restoring bool
 	// RestoreInProgress says that the topic is being restored. It serves replicas and their comparisons, but no consumer.
 	RestoreInProgress bool
+	// ImportEnd applies to consumers, and is zero unless the topic was restored.
+	ImportEnd offsetgap.End
 	// Throttled is set, for Replication only, if leader.replication.throttled.replicas names the replica.
 	Throttled bool
 }

@@ -10,6 +10,7 @@ import (
 	"barnabas/internal/broker/replica/logcompare"
 	"barnabas/internal/broker/replica/purgatory"
 	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/protocol/offsetgap"
 	"barnabas/internal/storage/commitlog"
 )
 
@@ -241,7 +242,7 @@ func (srv *Server) readLog(f *Fetch, e *readEntry, r Role, limit int) (done bool
 			f.read.final = true
 			return false
 		}
-		if code := e.checkOffset(snap); code != kafka.ErrNone {
+		if code := e.checkOffset(snap, f.importEnd(r)); code != kafka.ErrNone {
 			f.read.final = true
 			e.refuse(code)
 			srv.guardPosition(f, e, r, snap)
@@ -276,11 +277,12 @@ func (srv *Server) readLog(f *Fetch, e *readEntry, r Role, limit int) (done bool
 const staleLimit = 10
 
 // checkOffset checks where the client wants to read, and fills in the offsets of
-// the log, and the end of the client's last epoch if that diverges.
-func (e *readEntry) checkOffset(snap *commitlog.Snapshot) kafka.ErrorCode {
+// the log, and the end of the client's last epoch if that diverges. A position in the
+// gap that a restored log has yet to fill is valid.
+func (e *readEntry) checkOffset(snap *commitlog.Snapshot, imported offsetgap.End) kafka.ErrorCode {
 	at := e.slot.FetchOffset
 	if last := e.slot.LastFetchedEpoch; last >= 0 {
-		epoch, end := snap.EndOffsetForEpoch(last)
+		epoch, end := snap.EndOffsetForReader(last, imported.Records)
 		if epoch < 0 || end < 0 || at < snap.LogStart() {
 			return kafka.ErrOffsetOutOfRange
 		}
@@ -290,7 +292,7 @@ func (e *readEntry) checkOffset(snap *commitlog.Snapshot) kafka.ErrorCode {
 			return kafka.ErrNone
 		}
 	}
-	if at < snap.LogStart() || at > snap.LogEnd() {
+	if at < snap.LogStart() || at > max(snap.LogEnd(), imported.Next) {
 		return kafka.ErrOffsetOutOfRange
 	}
 	e.setOffsets(snap)
