@@ -91,6 +91,7 @@
 //	damage.go     checks the stored objects, and describes their damage
 //	repair.go     fetches the offsets of damaged objects again
 //	positions.go  turns commits into positions
+//	first_ends.go the ends of a topic at a group's first commit in it
 //	publish.go    makes the restore point and the result
 //	uncopied.go   reads the offsets of the topics whose records are withheld
 //	admin.go      what only requests can give: configurations, and in access.go, groups.go and

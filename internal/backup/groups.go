@@ -63,6 +63,8 @@ func (a *admin) readGroupConfigs(ctx context.Context, s *settings) {
 	for _, id := range ids {
 		group := s.groups[id]
 		if config, ok := configs[id]; ok {
+			// The key describes this cluster alone. Elsewhere nothing would remove it.
+			delete(config.Own, kafka.StandbyGroupKey)
 			group.Configs = config.Own
 		}
 		if len(group.Configs) > 0 {

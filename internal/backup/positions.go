@@ -144,6 +144,7 @@ func (r *round) publishPositions() {
 		e.byName[t.Name] = t
 		exists[t.id] = true
 	}
+	r.commitTimes = map[state.PositionKey]kafka.TimestampMs{}
 	var allShared, allCommitted bool
 	if r.isCut() {
 		allShared = e.applyRequested(r.shareOffsets, state.PositionKey{Share: true})
@@ -236,6 +237,7 @@ func (e *positionsEdit) apply(c state.Commit, kind state.PositionKey) bool {
 	if old, ok := e.positions[key]; !ok || old != c.Position {
 		e.copyBeforeWrite()
 		e.positions[key] = c.Position
+		e.commitTimes[key] = c.Time
 	}
 	return true
 }

@@ -27,6 +27,7 @@ func (r *round) publish(ctx context.Context) (Result, error) {
 	header := state.Header{Began: r.began, Ended: r.now(), Lacks: r.lacks, Notes: r.notes}
 	header.IdleUntil = r.idleUntil()
 	next := r.nextState()
+	r.addFirstEnds(ctx, next)
 	header, written, err := r.writer.Commit(ctx, header, next)
 	if err != nil {
 		r.broken = true

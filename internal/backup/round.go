@@ -44,6 +44,8 @@ type round struct {
 	// committed has the groups' offsets from OffsetFetch. It is nil if __consumer_offsets is followed.
 	committed    *requestedPositions
 	shareOffsets requestedPositions
+	// commitTimes has the time of each commit that has given a group a new position in this attempt.
+	commitTimes map[state.PositionKey]kafka.TimestampMs
 }
 
 // round makes attempts until one is a cut, one is blocked, or maxRetries is used up. It publishes the last attempt in

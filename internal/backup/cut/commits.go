@@ -71,6 +71,7 @@ func decodeCommit(r *record.Record) (state.Commit, error) {
 	value := decoded.(*grouprec.OffsetCommitValue)
 	commit.Position = state.Position{Offset: value.Offset, Metadata: value.Metadata}
 	commit.TopicID = state.ID(value.TopicID)
+	commit.Time = value.CommitTimestamp
 	return commit, nil
 }
 

@@ -42,7 +42,7 @@ func (r *accessPlanner) planAccess(ctx context.Context) error {
 	case err != nil:
 		return err
 	case len(r.options.Topics) == 0:
-		return errors.Join(r.planDefaults(ctx), r.planQuotas(ctx), r.planGroupConfigs(ctx, r.point.Groups), r.planUsers(ctx))
+		return errors.Join(r.planDefaults(ctx), r.planQuotas(ctx), r.planGroupConfigs(ctx, r.point.ConfiguredGroups()), r.planUsers(ctx))
 	case r.options.Rules.settingsWithTopics:
 		return errors.Join(r.planDefaults(ctx), r.planGroupConfigs(ctx, r.groupsOfTopics()), r.planUsers(ctx))
 	}
@@ -275,7 +275,7 @@ func (r *accessPlanner) groupsOfTopics() map[string]state.Group {
 	groups := map[string]state.Group{}
 	for _, t := range r.Topics {
 		for _, id := range t.groups() {
-			if group, configured := r.point.Groups[id]; configured {
+			if group := r.point.Groups[id]; len(group.Configs) > 0 {
 				groups[id] = group
 			}
 		}

@@ -173,7 +173,7 @@ func (r *review) refuseEmptyRestore() {
 	if _, set := r.point.Cluster.Defaults["min.insync.replicas"]; set {
 		defaults--
 	}
-	hasSettings := defaults+len(r.point.Access.ACLs)+len(r.point.Access.Quotas)+len(r.point.Groups) > 0
+	hasSettings := defaults+len(r.point.Access.ACLs)+len(r.point.Access.Quotas)+len(r.point.ConfiguredGroups()) > 0
 	switch deletions := r.listDeletions(); {
 	case len(deletions) > 0 && (len(r.options.Exclude) == 0 || !hasSettings):
 		r.Problem("Restore point %d has no topic to restore, because they were deleted before it. --generation %d restores the cluster as it was before that.",

@@ -53,7 +53,7 @@
 //  6. An execution may end at any step, and a new plan continues it. No topic id is used twice.
 //  7. A topic, a group's offset, a quota, a default or a group's setting that the target has is never replaced,
 //     except an offset past the end of a held topic, and the offsets of a group that is restored by name to a given point.
-//  8. A restored group skips no restored record.
+//  8. A restored group skips no restored record that it can have missed, and a planned promotion invents no position.
 //  9. What the restore point lacks or does not protect is one of the plan's losses.
 //  10. No offset or schema id that the backup knows is issued again, and no producer id of the source.
 //  11. A restore to a time has the records up to it, or a loss that counts them, and none that is known to be later.
@@ -101,6 +101,7 @@
 //	produce.go       produces copied records at new offsets, instead of importing them
 //	sender.go        a producer that stops at its first failure
 //	offsets.go       translates and commits the offsets of groups
+//	missing_positions.go  where a group starts in a partition without a position
 //	share.go         the start offsets of share groups
 //	segments.go      plans and records the segments of a topic
 package restore

@@ -54,32 +54,30 @@ func (p *Plan) planOffsets(t *Topic) {
 	readers := p.positions[t.id]
 	var ahead []string
 	for _, r := range sorting.KeysFunc(readers, func(a, b groupKey) int { return strings.Compare(a.group, b.group) }) {
-		unknown := 0
+		missing := missingPositions{reader: r, unwanted: p.point.UnwantedEnds(r.group, t.id)}
 		for number, extent := range t.extents {
 			position, saved := readers[r][int32(number)]
-			if !saved && extent.RecordsEnd <= extent.LogStart {
+			switch {
+			case p.options.Rules.drainedShares[state.PositionKey{Group: r.group, Topic: t.id, Partition: int32(number), Share: r.share}]:
+				position.Offset = extent.RecordsEnd
+			case saved && position.Offset >= 0:
+			case p.options.Rules.sourceHasStopped:
+				// The group has missed nothing, so it goes on as it would have after a restart at the source.
 				continue
-			}
-			// A group without a position gets the log start, which is the only guess that skips nothing (invariant
-			// 8). A missing start offset does not even prove that a share group had none: Apache Kafka also
-			// reports none when its share coordinator fails.
-			if !saved || position.Offset < 0 {
-				unknown++
+			default:
+				start, needed := missing.chooseStart(number, extent)
+				if !needed && !saved {
+					continue
+				}
+				position.Offset = start
 			}
 			if t.Kind != state.Unprotected && position.Offset > extent.RecordsEnd {
 				ahead = append(ahead, r.group)
 			}
-			if p.options.Rules.drainedShares[state.PositionKey{Group: r.group, Topic: t.id, Partition: int32(number), Share: r.share}] {
-				position.Offset = extent.RecordsEnd
-			}
 			position.Offset = extent.Translate(position.Offset)
 			t.addPosition(r, int32(number), position)
 		}
-		if unknown > 0 && r.share {
-			t.Warn("Share group %s had no start offset for %d of the partitions of topic %s, and gets all their restored records.", r.group, unknown, t.Source)
-		} else if unknown > 0 {
-			t.Warn("Group %s had no offset for %d of the partitions of topic %s, and gets all their restored records.", r.group, unknown, t.Source)
-		}
+		missing.describe(t)
 	}
 	if len(ahead) > 0 {
 		t.Warn("These groups had read records of topic %s that are not restored, and continue at its end: %s.", t.Source, strings.Join(slices.Compact(ahead), ", "))

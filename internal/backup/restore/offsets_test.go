@@ -25,6 +25,12 @@ func TestARestoredGroupSkipsNoRestoredRecord(t *testing.T) {
 	shareKey := state.PositionKey{Group: "billing", Topic: restoretest.OrdersID, Share: true}
 	elsewhere := state.PositionKey{Group: "billing", Topic: restoretest.OrdersID, Partition: 1}
 	empty := func(_ *Plan, orders *Topic) { orders.extents[0].LogStart = 100 }
+	planned := func(p *Plan, _ *Topic) { p.options.Rules = rulesOf(&Promotion{SourceHasStopped: true}) }
+	firstEnds := func(ends ...kafka.Offset) func(*Plan, *Topic) {
+		return func(p *Plan, _ *Topic) {
+			p.point.Groups["billing"] = state.Group{FirstEnds: map[state.ID][]kafka.Offset{restoretest.OrdersID: ends}}
+		}
+	}
 	for name, c := range map[string]struct {
 		key    state.PositionKey
 		saved  kafka.Offset
@@ -32,17 +38,22 @@ func TestARestoredGroupSkipsNoRestoredRecord(t *testing.T) {
 		want   int64
 		report []string
 	}{
-		"within the records":         {key: key, saved: 50, change: unchanged, want: 50},
-		"a share group":              {key: shareKey, saved: 50, change: unchanged, want: 50},
-		"at their end":               {key: key, saved: 100, change: unchanged, want: 120},
-		"past their end":             {key: key, saved: 101, change: unchanged, want: 120, report: []string{"warning: had read records"}},
-		"only in another partition":  {key: elsewhere, saved: 50, change: unchanged, want: 10, report: []string{"warning: Group billing had no offset"}},
-		"without a start offset":     {key: shareKey, saved: state.NoStart, change: unchanged, want: 10, report: []string{"warning: Share group billing had no start offset"}},
-		"in an empty partition":      {key: key, saved: 100, change: empty, want: 120},
-		"none in an empty partition": {key: elsewhere, saved: 50, change: empty, want: -1},
-		"with --skip-offsets":        {key: key, saved: 50, change: func(p *Plan, _ *Topic) { p.options.SkipOffsets = true }, want: -1},
-		"past an unprotected topic":  {key: key, saved: 101, change: func(_ *Plan, orders *Topic) { orders.Kind = state.Unprotected }, want: 120},
-		"promoted with records left": {key: shareKey, saved: 50, change: func(p *Plan, _ *Topic) { p.options.Rules = rulesOf(&Promotion{}) }, want: 50},
+		"within the records":          {key: key, saved: 50, change: unchanged, want: 50},
+		"a share group":               {key: shareKey, saved: 50, change: unchanged, want: 50},
+		"at their end":                {key: key, saved: 100, change: unchanged, want: 120},
+		"past their end":              {key: key, saved: 101, change: unchanged, want: 120, report: []string{"warning: had read records"}},
+		"only in another partition":   {key: elsewhere, saved: 50, change: unchanged, want: 10, report: []string{"warning: Group billing had no offset"}},
+		"without a start offset":      {key: shareKey, saved: state.NoStart, change: unchanged, want: 10, report: []string{"warning: Share group billing had no start offset"}},
+		"in an empty partition":       {key: key, saved: 100, change: empty, want: 120},
+		"none in an empty partition":  {key: elsewhere, saved: 50, change: empty, want: -1},
+		"none in a planned move":      {key: elsewhere, saved: 50, change: planned, want: -1},
+		"none since its first commit": {key: elsewhere, saved: 50, change: firstEnds(100, 50), want: -1},
+		"some since its first commit": {key: elsewhere, saved: 50, change: firstEnds(99, 50), want: 99, report: []string{"warning: newer than its first commit"}},
+		"before a marker elsewhere":   {key: elsewhere, saved: 50, change: firstEnds(99, 51), want: 99, report: []string{"warning: newer than its first commit"}},
+		"in a backlog elsewhere":      {key: elsewhere, saved: 50, change: firstEnds(100, 52), want: 10, report: []string{"warning: gets all their"}},
+		"with --skip-offsets":         {key: key, saved: 50, change: func(p *Plan, _ *Topic) { p.options.SkipOffsets = true }, want: -1},
+		"past an unprotected topic":   {key: key, saved: 101, change: func(_ *Plan, orders *Topic) { orders.Kind = state.Unprotected }, want: 120},
+		"promoted with records left":  {key: shareKey, saved: 50, change: func(p *Plan, _ *Topic) { p.options.Rules = rulesOf(&Promotion{}) }, want: 50},
 		"promoted after all was done": {key: shareKey, saved: 50, want: 120, change: func(p *Plan, _ *Topic) {
 			p.options.Rules = rulesOf(&Promotion{DrainedShares: map[state.PositionKey]bool{shareKey: true}})
 		}},

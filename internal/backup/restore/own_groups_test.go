@@ -19,7 +19,7 @@ func TestTheOwnGroupsOfARestoreAreNotRestored(t *testing.T) {
 	}
 
 	topic := &Topic{Name: "orders", Source: "orders", Kind: state.Copied, id: id, extents: []progress.Extent{{RecordsEnd: 5, End: 5, Diverged: kafka.NoOffset}}}
-	topicPlan := &Plan{positions: positionsOf(saved.Point)}
+	topicPlan := &Plan{point: saved, positions: positionsOf(saved.Point)}
 	topicPlan.planOffsets(topic)
 	if got := topic.groups(); !slices.Equal(got, []string{"billing"}) {
 		t.Errorf("a restore of topics gives offsets to %q", got)

@@ -20,6 +20,7 @@
 // Files:
 //
 //	state.go        a restore point and its tables
+//	groups.go       the records that a group without an offset cannot have missed
 //	dialect.go      translates the vendors' values of topic settings
 //	partition.go    a partition
 //	transaction.go  the part of a transaction in one partition

@@ -61,6 +61,8 @@ type Commit struct {
 	Position
 	// TopicID is zero if the coordinator does not record it.
 	TopicID ID `json:"topicId,omitzero"`
+	// Time is when the coordinator took the commit, or zero if that is unknown.
+	Time kafka.TimestampMs `json:"time,omitempty"`
 	// At is the offset of the record.
 	At      kafka.Offset `json:"at"`
 	Deleted bool         `json:"deleted,omitempty"`

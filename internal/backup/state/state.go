@@ -53,7 +53,7 @@ type State struct {
 	Partitions map[PartitionID]Partition
 	// Segments has the ids of the finished remote segments of each partition of a Tiered topic.
 	Segments map[PartitionID][]ID
-	// Groups has the groups that have a configuration.
+	// Groups has the groups that have a configuration or FirstEnds.
 	Groups    map[string]Group
 	Positions map[PositionKey]Position
 	Access    Access
@@ -195,9 +195,12 @@ type Deleted struct {
 	Noticed   time.Time `json:"noticed"`
 }
 
-// Group is the configuration of a group.
+// Group is what a point has of a group besides its positions.
 type Group struct {
 	Configs map[string]string `json:"configs,omitempty"`
+	// FirstEnds has the end of each partition of a topic before the group's first known commit in that topic. It has
+	// only topics with a partition in which the group has no offset; see State.UnwantedEnds.
+	FirstEnds map[ID][]kafka.Offset `json:"firstEnds,omitempty"`
 }
 
 // PositionKey names a position. Share distinguishes a share group's start offset from a committed offset.

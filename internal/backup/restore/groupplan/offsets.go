@@ -91,6 +91,7 @@ func (p *Plan) planTopic(ctx context.Context, g *Group, target inspect.Topic) er
 // Without an offset the group would start at its auto.offset.reset position, which is the end by default, and skip
 // records.
 func (g *Group) newPlacements(id state.ID, target inspect.Topic) (placements []*placement) {
+	unwanted := g.point.UnwantedEnds(g.ID, id)
 	for number := range target.Partitions {
 		pl := &placement{id: state.PartitionID{Topic: state.ID(target.ID), Partition: number}, limit: kafka.NoOffset, compacted: wasCompacted(g.point.Topics[id])}
 		atPoint, described := g.point.Partitions[state.PartitionID{Topic: id, Partition: number}]
@@ -99,6 +100,8 @@ func (g *Group) newPlacements(id state.ID, target inspect.Topic) (placements []*
 			pl.saved = saved
 			pl.known = true
 			pl.limit = saved.Offset
+		} else if int(number) < len(unwanted) {
+			pl.limit = unwanted[number]
 		}
 		// A round of the backup reads the log ends after the positions, so the group cannot have read a record
 		// above the end that the point has, even if it has committed a higher offset.
@@ -155,13 +158,15 @@ func (g *Group) addOffset(topic string, pl *placement) {
 
 // describePlacements reports the partitions in which the group does not simply get its saved offset.
 func (p *Plan) describePlacements(g *Group, topic string, placements []*placement) {
-	var unknown, expired, restarted, lowered, unchecked []string
+	var unknown, recent, expired, restarted, lowered, unchecked []string
 	var missed kafka.Offset
 	for _, pl := range placements {
 		number := fmt.Sprint(pl.id.Partition)
 		// What was below the log start at the point was lost to the group before.
 		unread := max(pl.limit, pl.atPoint.Start)
 		switch {
+		case !pl.known && pl.limit > pl.start:
+			recent = append(recent, number)
 		case !pl.known && pl.end > pl.start:
 			unknown = append(unknown, number)
 		case !pl.known:
@@ -182,6 +187,7 @@ func (p *Plan) describePlacements(g *Group, topic string, placements []*placemen
 		}
 	}
 	report(p.Warn, unknown, "the restore point has no offset, so the group starts at the first record.")
+	report(p.Warn, recent, "the restore point has no offset, so the group starts after the records that are older than its first commit in the topic.")
 	report(p.Lose, restarted, "the log was truncated or replaced, and it is unknown from which offset on. The group starts at the first record, so that it skips none.")
 	report(p.Lose, expired, fmt.Sprintf("up to %d records that the group had not read at the restore point have been deleted, so it starts at the first record that is left. "+
 		"A restore of the topic with --as brings back those that the backup has.", missed))
