@@ -332,3 +332,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "the standby is more than two minutes behind its source; its follower or the backup is down, failing or still loading"
+      - alert: KafkaStandbySourceStillWritten
+        expr: barnabas_standby_source_only_records > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "the old cluster has {{ $value }} records that the promoted topics lack; stop its producers and run barnabas cluster lost-records, or stop {{ $labels.instance }} if its promotion was a drill"

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"barnabas/internal/backup/inspect"
+	"barnabas/internal/backup/lostrecords"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/remotelog/bucket"
 )
@@ -64,6 +65,8 @@ type Status struct {
 	// ImportedBytes and Reloads count the batches that this process has imported, and the partitions
 	// that it has emptied to load them again.
 	ImportedBytes, Reloads int64
+	// SourceOnly is about the records that the source has taken under promoted names. It is zero before a promotion.
+	SourceOnly lostrecords.Count
 	// Failures say in sentences what the last attempt could not apply, although it went on with the rest.
 	// Warnings name what is deliberately different on the standby.
 	Failures, Warnings []string

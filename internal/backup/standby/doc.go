@@ -59,6 +59,8 @@
 //	promotion_plan.go     what a promotion tells its user, and the restores that it runs
 //	promotion_execute.go  the order of its changes
 //	promotion_alone.go    a promotion from the saved point, without the backup
+//	promoted_ends.go      saves and reads where the promoted partitions end
+//	source_watch.go       looks for the records that the source takes after a promotion
 //	source.go       reads the source for a planned promotion, and waits for it
 //	differences.go  compares the source with a point
 //	share_groups.go finds the acknowledgements that a start offset does not show

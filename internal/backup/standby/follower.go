@@ -23,6 +23,7 @@ type Follower struct {
 	options Options
 	// backup is nil before the first look, and after an error.
 	backup *journal.Reader
+	watch  sourceWatch
 
 	mu     sync.Mutex
 	status Status // guarded by mu
@@ -62,8 +63,8 @@ func (f *Follower) Run(ctx context.Context) error {
 			}
 		}, f.retryAfter)
 		if errors.Is(err, errPromoted) {
-			f.options.Log.Info("the cluster has been promoted, so nothing is followed; this service can be removed")
-			<-ctx.Done()
+			f.options.Log.Info("the cluster has been promoted, so nothing is followed; this service reports the records that the source still takes, and can be removed with the source")
+			f.watchPromoted(ctx)
 		}
 		f.retryAfter(ctx, err)
 	}
@@ -74,6 +75,7 @@ func (f *Follower) Run(ctx context.Context) error {
 func (f *Follower) Once(ctx context.Context) error {
 	err := f.asWriter(ctx, f.applyNewest, func(context.Context, error) bool { return false })
 	if errors.Is(err, errPromoted) {
+		f.checkPromoted(ctx)
 		return nil
 	}
 	return err
@@ -230,6 +232,7 @@ func (f *Follower) applyNewest(ctx context.Context, s *session) error {
 		standby.CompleteUpTo = point.Began
 		err = s.saveStandby(ctx, standby)
 	}
+	f.examineSource(ctx, s.saved)
 	if err == nil {
 		f.report(s.saved, point.Header, result)
 	}

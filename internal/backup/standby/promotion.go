@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"barnabas/internal/backup/ends"
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/journal"
 	"barnabas/internal/backup/restore"
@@ -85,6 +86,8 @@ type Report struct {
 	Finished bool `json:"finished"`
 	// Restores has one restore for each point. Only deleted topics can have more than one.
 	Restores []*restore.Plan `json:"restores"`
+	// Ends has the promoted partitions, once the promotion has finished.
+	Ends []ends.Partition `json:"ends,omitempty"`
 	// WaitsFor is what keeps a planned promotion from going ahead at the time of the plan.
 	WaitsFor []string `json:"waitsFor"`
 	// These are as in a restore, and include those of the Restores.
@@ -102,6 +105,8 @@ type savedPromotion struct {
 	OffsetMargin *int64 `json:"offsetMargin,omitempty"`
 	// WithoutBackup is set once it has used the saved point.
 	WithoutBackup bool `json:"withoutBackup,omitempty"`
+	// HasEnds is set if the ends of its partitions are saved.
+	HasEnds bool `json:"hasEnds,omitempty"`
 	// Finished is when the last topic was released. Losses has the first maxSavedLosses of the result.
 	Finished time.Time `json:"finished,omitzero"`
 	Losses   []string  `json:"losses,omitempty"`

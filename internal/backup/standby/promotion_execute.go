@@ -222,6 +222,9 @@ func (e *execution) finish(ctx context.Context, report *Report) error {
 			return err
 		}
 	}
+	if err := saveEnds(ctx, e.session, e.number, report.Restores); err != nil {
+		return err
+	}
 	for _, plan := range report.Restores {
 		if err := e.session.stillWriter(); err != nil {
 			return err
@@ -238,6 +241,11 @@ func (e *execution) finish(ctx context.Context, report *Report) error {
 			}
 		}
 	}
+	if err := saveEnds(ctx, e.session, e.number, report.Restores); err != nil {
+		return err
+	}
+	report.Ends = endsOf(e.session.saved, e.number)
+	e.record.HasEnds = len(report.Restores) > 0 || len(report.Ends) > 0
 	if e.record.Planned {
 		e.confirmSource(ctx, report)
 	}

@@ -109,6 +109,7 @@ func (p *promotion) reviewFinished(ctx context.Context) (*Report, error) {
 func (p *promotion) reportFinished() *Report {
 	report := p.newReport()
 	report.Finished = true
+	report.Ends = endsOf(p.saved, p.number)
 	report.note("The promotion of %s ended at %s, from restore point %d. It is not repeated.", p.describe(), formatTime(p.record.Finished), p.record.Parts[0].Point)
 	for _, loss := range p.record.Losses {
 		report.lose("%s", loss)

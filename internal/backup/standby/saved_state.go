@@ -13,6 +13,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/backup/apply"
+	"barnabas/internal/backup/ends"
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/clientkit/adminops"
@@ -36,6 +37,8 @@ import (
 //   - quota/{"entity":ENTITY,"key":KEY} has true. A writer sets this quota on the standby, and may change it.
 //     ENTITY is a string with the JSON of a map from entity types to names, in which null is the default.
 //   - denial/ACL has true. A promotion creates this ACL at the source, so it must not reach the standby.
+//   - end/{"promotion":NUMBER,"topic":NAME,"partition":NUMBER} has an ends.Partition. It applies only if its point is
+//     that of a part of the promotion. A finished promotion has hasEnds if it has saved these records.
 //   - promotion/NUMBER has a promotion, and the numbers begin at 0.
 //
 // In a promotion, topics, exclude and deleted are the command's selection; without topics and deleted, it is the
@@ -59,6 +62,7 @@ const (
 	kindStandby   = "standby"
 	kindTopic     = "topic"
 	kindACL       = "acl"
+	kindEnd       = "end"
 	kindQuota     = "quota"
 	kindDenial    = "denial"
 	kindPromotion = "promotion"
@@ -72,6 +76,7 @@ type savedState struct {
 	// acls and quotas are those that were created in the standby (invariant 3). denials were created in the source.
 	acls, denials map[state.ACL]bool
 	quotas        map[apply.Quota]bool
+	ends          map[endKey]ends.Partition
 	// promotions are numbered from 0.
 	promotions map[int]savedPromotion
 }
@@ -106,7 +111,7 @@ type change struct {
 
 func newSavedState() *savedState {
 	return &savedState{topics: map[string]savedTopic{}, acls: map[state.ACL]bool{}, denials: map[state.ACL]bool{},
-		quotas: map[apply.Quota]bool{}, promotions: map[int]savedPromotion{}}
+		quotas: map[apply.Quota]bool{}, ends: map[endKey]ends.Partition{}, promotions: map[int]savedPromotion{}}
 }
 
 var errNoState = errors.New("the cluster is no standby, because it has no topic " + kafka.StandbyStateTopic)
@@ -169,6 +174,8 @@ func (s *savedState) apply(key, value []byte) (err error) {
 		err = applyTo(s.topics, subject, value)
 	case kindACL:
 		err = applyTo(s.acls, subject, value)
+	case kindEnd:
+		err = applyTo(s.ends, subject, value)
 	case kindQuota:
 		err = applyTo(s.quotas, subject, value)
 	case kindDenial:

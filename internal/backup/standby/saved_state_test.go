@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"barnabas/internal/backup/apply"
+	"barnabas/internal/backup/ends"
 	"barnabas/internal/backup/state"
 )
 
@@ -30,9 +31,11 @@ func goldenState() (*savedState, []change) {
 		acls:    map[state.ACL]bool{acl: true},
 		denials: map[state.ACL]bool{denial: true},
 		quotas:  map[apply.Quota]bool{quota: true},
+		ends: map[endKey]ends.Partition{{Topic: "audit", Partition: 1}: {Topic: "audit", Partition: 1, Source: state.ID{6}, Point: 17, Start: 5, End: 90, Next: 1090,
+			LeftOut: []ends.Transaction{{Producer: 3, First: 80}}, Gaps: []ends.Range{{From: 10, To: 20}}, Copy: 7, Uncopied: true}},
 		promotions: map[int]savedPromotion{
 			0: {Selection: Selection{Topics: []string{"audit"}, Deleted: true}, Parts: []part{{Point: 17, Topics: []string{"audit"}}},
-				OffsetMargin: new(int64(1000)), Finished: at, Losses: []string{"A sentence."}},
+				OffsetMargin: new(int64(1000)), HasEnds: true, Finished: at, Losses: []string{"A sentence."}},
 			1: {Selection: Selection{Exclude: []string{"logs"}}, Parts: []part{{Point: 42, Exclude: []string{"audit", "logs"}}}, Planned: true},
 		},
 	}
@@ -45,6 +48,7 @@ func goldenState() (*savedState, []change) {
 		{kind: kindQuota, subject: quota, value: true},
 		{kind: kindDenial, subject: denial, value: true},
 		{kind: kindPromotion, subject: 0, value: s.promotions[0]},
+		{kind: kindEnd, subject: endKey{Topic: "audit", Partition: 1}, value: s.ends[endKey{Topic: "audit", Partition: 1}]},
 		{kind: kindPromotion, subject: 1, value: s.promotions[1]},
 	}
 }

@@ -67,6 +67,16 @@ type Partition struct {
 // Missing returns the number of offsets that the point should have, and lacks.
 func (p Partition) Missing() int64 { return int64(max(0, p.Wanted-max(p.Start, p.End))) }
 
+// FinishedEnd returns the offset below which all transactions are finished. Transactions has those that are open or
+// left out. One that the point includes before its marker has arrived counts too.
+func (p Partition) FinishedEnd() kafka.Offset {
+	end := p.End
+	for _, t := range p.Transactions {
+		end = min(end, t.First)
+	}
+	return end
+}
+
 // Extent says that a copy has the offsets from From to the next extent, or to the end.
 type Extent struct {
 	Copy Copy         `json:"copy"`

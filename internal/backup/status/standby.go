@@ -19,8 +19,12 @@ type StandbyReport struct {
 	Newest       Point     `json:"newestPoint,omitzero"`
 	Applied      Point     `json:"appliedPoint,omitzero"`
 	// Topics and Partitions count what is followed, and PromotedTopics the topics that were promoted by name.
-	Topics         int       `json:"topics"`
-	Partitions     int       `json:"partitions"`
-	PromotedTopics int       `json:"promotedTopics"`
-	Problems       []Problem `json:"problems"`
+	Topics         int `json:"topics"`
+	Partitions     int `json:"partitions"`
+	PromotedTopics int `json:"promotedTopics"`
+	// SourceOnlyRecords counts the records that the source has in promoted topics, and that those lack.
+	// SourceCheckedUpTo is the time up to which the source's backup shows them. It is absent before a promotion.
+	SourceOnlyRecords int64     `json:"sourceOnlyRecords"`
+	SourceCheckedUpTo time.Time `json:"sourceCheckedUpTo,omitzero"`
+	Problems          []Problem `json:"problems"`
 }

@@ -28,6 +28,8 @@ func (s *standbyService) collect(metrics chan<- prometheus.Metric) {
 	gauge("topics", "Followed topics.", float64(current.Topics))
 	gauge("partitions", "Followed partitions.", float64(current.Partitions))
 	gauge("deleted_topics", "Topics that the source has deleted and the standby still has.", float64(len(current.Deleted)))
+	gauge("source_only_records", "Records that the source has in promoted topics, and that those lack.", float64(current.SourceOnly.Records()))
+	gauge("source_checked_timestamp_seconds", "Time up to which the source has been checked for such records, or 0.", timestamp(current.SourceOnly.UpTo))
 	counter("imported_bytes_total", "Bytes of the batches that were imported.", float64(current.ImportedBytes))
 	counter("reloads_total", "Partitions that were emptied to load them again.", float64(current.Reloads))
 }

@@ -16,17 +16,19 @@ func (s *standbyService) report() status.StandbyReport {
 	current := s.status()
 	now := s.now()
 	return status.StandbyReport{
-		Time:            now.UTC(),
-		BackupStore:     s.store,
-		SourceClusterID: current.SourceID,
-		Phase:           string(current.Phase),
-		CompleteUpTo:    current.CompleteUpTo.UTC(),
-		Newest:          pointOf(current.Newest),
-		Applied:         pointOf(current.Applied),
-		Topics:          current.Topics,
-		Partitions:      current.Partitions,
-		PromotedTopics:  current.PromotedTopics,
-		Problems:        s.problems(current, now),
+		Time:              now.UTC(),
+		BackupStore:       s.store,
+		SourceClusterID:   current.SourceID,
+		Phase:             string(current.Phase),
+		CompleteUpTo:      current.CompleteUpTo.UTC(),
+		Newest:            pointOf(current.Newest),
+		Applied:           pointOf(current.Applied),
+		Topics:            current.Topics,
+		Partitions:        current.Partitions,
+		PromotedTopics:    current.PromotedTopics,
+		SourceOnlyRecords: current.SourceOnly.Records(),
+		SourceCheckedUpTo: current.SourceOnly.UpTo.UTC(),
+		Problems:          s.problems(current, now),
 	}
 }
 
@@ -34,7 +36,9 @@ func (s *standbyService) problems(current standby.Status, now time.Time) problem
 	problems := problemList{}
 	switch current.Phase {
 	case standby.Promoted:
-		problems.add(status.Note, "The cluster has been promoted, and follows no backup.", "Stop barnabas standby, and give the cluster a backup of its own.")
+		problems.add(status.Note, "The cluster has been promoted, and follows no backup.",
+			"Give the cluster a backup of its own. Stop barnabas standby and the old backup when the old cluster is shut down for good.")
+		s.judgeSource(&problems, current.SourceOnly, now)
 		return problems
 	case standby.Waiting:
 		problems.add(status.Warning, "This follower waits, because another one or a promotion writes to the standby.",
@@ -47,6 +51,9 @@ func (s *standbyService) problems(current standby.Status, now time.Time) problem
 	if len(current.Failures) > 0 {
 		problems.add(status.Warning, "Parts of the restore point could not be applied to the standby.",
 			"Remove the causes. The rest is followed, and these parts are tried again.", current.Failures...)
+	}
+	if current.PromotedTopics > 0 {
+		s.judgeSource(&problems, current.SourceOnly, now)
 	}
 	judgeDeleted(&problems, current.Deleted)
 	if len(current.Warnings) > 0 {

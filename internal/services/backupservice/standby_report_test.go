@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"barnabas/internal/backup/lostrecords"
 	"barnabas/internal/backup/standby"
 	"barnabas/internal/backup/state"
 )
@@ -48,7 +49,7 @@ func TestTheStandbysProblemsFollowItsStatus(t *testing.T) {
 		{current: standby.Status{Phase: standby.Following, CompleteUpTo: recent, Deleted: []standby.DeletedTopic{{Name: "orders", NameInUse: true}}},
 			text: "warning: Topics that the source has deleted and created again", action: "delete the old topic on the standby"},
 		{current: standby.Status{Phase: standby.Waiting}, text: "warning: This follower waits"},
-		{current: standby.Status{Phase: standby.Promoted, CompleteUpTo: old.Began}, text: "note: The cluster has been promoted"},
+		{current: standby.Status{Phase: standby.Promoted, CompleteUpTo: old.Began, SourceOnly: lostrecords.Count{UpTo: recent}}, text: "note: The cluster has been promoted"},
 	} {
 		var texts, actions string
 		for _, p := range standbyWith(c.current).report().Problems {
@@ -86,7 +87,8 @@ func TestAFirstLoadDoesNotDelayReadiness(t *testing.T) {
 
 func TestTheStandbysMetricsFollowItsStatus(t *testing.T) {
 	s := standbyWith(standby.Status{Phase: standby.Following, Newest: state.Header{Ended: time.Unix(90, 0)}, Topics: 3, Partitions: 4,
-		Deleted: make([]standby.DeletedTopic, 5), ImportedBytes: 6, Reloads: 7, Failures: []string{"topic a"}, Err: errors.New("no leader")})
+		Deleted: make([]standby.DeletedTopic, 5), ImportedBytes: 6, Reloads: 7, Failures: []string{"topic a"}, Err: errors.New("no leader"),
+		SourceOnly: lostrecords.Count{UpTo: time.Unix(80, 0), Topics: []lostrecords.TopicCount{{Records: 5}, {Records: 3}}}})
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(prometheus.CollectorFunc(s.collect))
 	got := map[string]float64{}
@@ -100,8 +102,32 @@ func TestTheStandbysMetricsFollowItsStatus(t *testing.T) {
 		}
 	}
 	want := map[string]float64{"phase starting": 0, "phase following": 1, "phase waiting": 0, "phase promoted": 0, "complete_timestamp_seconds": 0,
-		"newest_point_timestamp_seconds": 90, "failures": 2, "topics": 3, "partitions": 4, "deleted_topics": 5, "imported_bytes_total": 6, "reloads_total": 7}
+		"newest_point_timestamp_seconds": 90, "failures": 2, "topics": 3, "partitions": 4, "deleted_topics": 5, "imported_bytes_total": 6, "reloads_total": 7,
+		"source_only_records": 8, "source_checked_timestamp_seconds": 80}
 	if !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestRecordsAtTheSourceAreAProblemAfterAnyPromotion(t *testing.T) {
+	recent := ago(time.Minute)
+	for want, count := range map[string]lostrecords.Count{
+		"critical: The old cluster has taken 2 records in 1 topic": {UpTo: recent, Topics: []lostrecords.TopicCount{{Name: "orders", Records: 2}}},
+		"warning: It is not known yet":                             {},
+		"because the last check has failed":                        {UpTo: recent, Err: errors.New("no bucket")},
+		"because its backup has no later whole restore point":      {UpTo: ago(time.Hour)},
+		"warning: The old cluster's backup does not show all":      {UpTo: recent, Unknown: []string{"topic a"}},
+	} {
+		for _, current := range []standby.Status{{Phase: standby.Promoted}, {Phase: standby.Following, CompleteUpTo: recent, PromotedTopics: 1}} {
+			current.SourceOnly = count
+			problems := standbyWith(current).report().Problems
+			if len(problems) == 0 {
+				t.Fatalf("%s: no problem, want %q", current.Phase, want)
+			}
+			last := problems[len(problems)-1]
+			if !strings.Contains(fmt.Sprintf("%s: %s", last.Severity, last.Text), want) || !strings.Contains(last.Action, "lost-records") {
+				t.Errorf("%s: got %+v, want %q", current.Phase, problems, want)
+			}
+		}
 	}
 }

@@ -8,6 +8,8 @@
 //	restore*.go       cluster restore
 //	promote.go        cluster promote
 //	promote_store.go  its --from, which is optional
+//	promote_ends.go   the ends of the partitions in its result
+//	lost_records.go   cluster lost-records
 //	points.go         cluster restore-points
 //	verify_backup.go  cluster verify-backup
 //	freshness.go      its --max-age

@@ -113,7 +113,9 @@ func runPromote(s *session, set *options.Set, o standby.PromotionOptions) (exit 
 	switch {
 	case len(report.Problems) > 0:
 		err = fmt.Errorf("the plan has %s, so nothing was changed", phrase.Counted(len(report.Problems), "problem"))
+	case report.Finished && s.asJSON:
 	case report.Finished:
+		printEnds(s, report.Ends)
 	case set.Has("execute"):
 		report, err = executePromotion(s, o, report)
 	case !s.asJSON:
@@ -194,6 +196,9 @@ func executePromotion(s *session, o standby.PromotionOptions, plan *standby.Repo
 	if err == nil && len(result.Restores) > 0 {
 		last := result.Restores[len(result.Restores)-1]
 		s.Printf("Promoted %s from restore point %d of %s in %v.\n", phrase.Counted(topics, "topic"), last.Generation, formatTime(last.Ended), time.Since(began).Round(10*time.Millisecond))
+	}
+	if result.Finished {
+		printEnds(s, result.Ends)
 	}
 	printRemarks(s, without(result.Notes, plan.Notes), without(result.Warnings, plan.Warnings), result.Losses, result.Problems)
 	return result, err

@@ -72,6 +72,7 @@ commands:
   drain BROKER          move all replicas off a broker
   restore               restore topics or a whole cluster from a backup
   promote               open the topics of a standby cluster to clients
+  lost-records          save what only the old cluster has after a promotion
   restore-points        list the restore points of a backup
   verify-backup         check a backup without restoring it
   verify-remote         compare the remote segments with the store
