@@ -139,9 +139,31 @@ func (r *accessPlanner) planACLs(ctx context.Context) error {
 	for _, acl := range present {
 		delete(missing, acl)
 	}
-	r.access.acls = sorting.KeysFunc(missing, func(a, b client.ACL) int { return strings.Compare(a.String(), b.String()) })
-	r.ACLs = len(missing)
+	r.access.acls = sortedACLs(missing)
+	r.confineACLs(present)
+	r.ACLs = len(r.access.acls)
 	return nil
+}
+
+func sortedACLs(set map[client.ACL]bool) []client.ACL {
+	return sorting.KeysFunc(set, func(a, b client.ACL) int { return strings.Compare(a.String(), b.String()) })
+}
+
+func (r *accessPlanner) confineACLs(present []client.ACL) {
+	confine := r.options.Rules.confineACLs
+	if confine == nil {
+		return
+	}
+	allowed, warnings := confine(r.access.acls)
+	r.Warnings = append(r.Warnings, warnings...)
+	missing := map[client.ACL]bool{}
+	for _, acl := range allowed {
+		missing[acl] = true
+	}
+	for _, acl := range present {
+		delete(missing, acl)
+	}
+	r.access.acls = sortedACLs(missing)
 }
 
 // warnOfDefaultAccess names the topics that none of the target's future ACLs applies to, if the target
@@ -180,12 +202,28 @@ func (r *accessPlanner) warnOfDeniedWrites(acls []client.ACL) {
 
 // warnOfWiderAccess points out an ACL of the target that allows more than the backup did.
 func (r *accessPlanner) warnOfWiderAccess(acl client.ACL, wanted map[client.ACL]bool) {
-	if acl.Permission != "ALLOW" || wanted[acl] {
+	if acl.Permission != "ALLOW" || wanted[acl] || isCopyOfPattern(acl, wanted) {
 		return
 	}
 	if i := slices.IndexFunc(r.Topics, func(t *Topic) bool { return apply.Covers(acl, t.Name) && !wanted[apply.Literal(acl, t.Name)] }); i >= 0 {
 		r.Warn("An ACL of the target that the backup does not have applies to topic %s: %s", r.Topics[i].Name, acl)
 	}
+}
+
+// isCopyOfPattern reports whether a literal ACL says about its topic what a wanted prefix or wildcard says.
+func isCopyOfPattern(acl client.ACL, wanted map[client.ACL]bool) bool {
+	if acl.PatternType != "LITERAL" {
+		return false
+	}
+	prefixed := acl
+	prefixed.PatternType = "PREFIXED"
+	for length := range len(acl.ResourceName) {
+		prefixed.ResourceName = acl.ResourceName[:length+1]
+		if wanted[prefixed] {
+			return true
+		}
+	}
+	return wanted[apply.Literal(acl, "*")]
 }
 
 func (r *accessPlanner) planQuotas(ctx context.Context) error {

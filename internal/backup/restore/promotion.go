@@ -16,6 +16,8 @@ type Promotion struct {
 	Deleted map[state.ID]bool
 	// Omits reports whether an ACL of the point must not be restored.
 	Omits func(client.ACL) bool
+	// Confine returns what the standby may get in place of the ACLs that it lacks, and warnings about the differences.
+	Confine func(missing []client.ACL) (allowed []client.ACL, warnings []string)
 	// DrainedShares has the positions of share groups that have finished all records, and so start at the log end.
 	DrainedShares map[state.PositionKey]bool
 	// Continues is set if an earlier run of the promotion may have changed the topics.
@@ -43,6 +45,7 @@ func (p Promotion) Rules() Rules {
 		replacesPositions: true,
 		drainedShares:     p.DrainedShares,
 		omitsACL:          p.Omits,
+		confineACLs:       p.Confine,
 		// If the source revoked an ACL later, the standby would delete it too, but would keep a literal copy of it.
 		keepsACLPatterns:   true,
 		settingsWithTopics: true,

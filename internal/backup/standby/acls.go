@@ -12,14 +12,15 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/backup/apply"
+	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/sorting"
 )
 
 // The follower saves each ACL and quota before it creates it, and changes or deletes only those. It creates DENY
 // ACLs and deletes ALLOW ACLs first, so that an interruption grants nothing. After the first promotion of any topic
-// the standby has clients of its own, so its ACLs and quotas then change only in further promotions, whose plans
-// list the removals.
+// the standby has clients of its own, so its quotas then change only in further promotions. aclScope has the rules
+// for its ACLs.
 
 // followAccess applies ACLs and quotas if the point has changed them. A refusal does not stop the round,
 // because held topics serve no client.
@@ -27,12 +28,18 @@ func (r *round) followAccess(ctx context.Context) error {
 	if !r.followsAccess {
 		return nil
 	}
-	if r.access != nil && reflect.DeepEqual(r.access.Access, r.point.Access) {
+	scope := r.aclScope()
+	if r.access != nil && reflect.DeepEqual(r.access.Access, r.point.Access) && r.access.scope.equal(scope) {
 		r.warnings = append(r.warnings, r.access.warnings...)
 		return nil
 	}
 	r.access = nil
-	for _, step := range []func(context.Context) error{r.followACLs, r.followQuotas} {
+	earlierWarnings := len(r.warnings)
+	steps := []func(context.Context) error{r.followACLs, r.followQuotas}
+	if scope.onlySelected {
+		steps = steps[:1]
+	}
+	for _, step := range steps {
 		if err := step(ctx); isRefusal(err) {
 			r.fail("The standby refuses to %v", err)
 		} else if err != nil {
@@ -40,9 +47,16 @@ func (r *round) followAccess(ctx context.Context) error {
 		}
 	}
 	if len(r.failures) == 0 {
-		r.access = &appliedAccess{Access: r.point.Access, warnings: slices.Clone(r.warnings)}
+		r.access = &appliedAccess{Access: r.point.Access, scope: scope, warnings: slices.Clone(r.warnings[earlierWarnings:])}
 	}
 	return nil
+}
+
+func (r *round) aclScope() aclScope {
+	if r.grantsOnlySelected {
+		return promotionACLScope(r.saved, r.topics, r.point, r.selects)
+	}
+	return followerACLScope(r.saved, r.topics, r.point)
 }
 
 // omitsACL reports whether an ACL of the source stays away from the standby: the denial of a planned
@@ -54,10 +68,7 @@ func (s *savedState) omitsACL(acl client.ACL) bool {
 
 // aclChanges returns the ACLs of a point that the standby lacks, and those that a writer has created and the point lacks.
 func (s *savedState) aclChanges(point state.Access, present []client.ACL) (missing, revoked []client.ACL) {
-	exists := map[client.ACL]bool{}
-	for _, acl := range present {
-		exists[acl] = true
-	}
+	exists := setOfACLs(present)
 	wanted := map[state.ACL]bool{}
 	for _, acl := range point.ACLs {
 		wanted[acl] = true
@@ -88,16 +99,54 @@ func (r *round) followACLs(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("list its ACLs: %w", err)
 	}
-	missing, revoked := r.saved.aclChanges(r.point.Access, present)
-	return apply.ACLs(ctx, r.cluster.Admin, apply.ACLChanges{
-		Missing: missing, Revoked: revoked, Subject: "ACLs",
-		BeforeCreate: func(ctx context.Context, acls []client.ACL) error {
-			return hideRefusal(r.save(ctx, aclRecords(kindACL, acls, true)...))
-		},
-		AfterDelete: func(ctx context.Context, acls []client.ACL) error {
-			return hideRefusal(r.save(ctx, aclRecords(kindACL, acls, nil)...))
-		},
+	plan := r.aclScope().plan(r.point.Access, present)
+	if !r.grantsOnlySelected { // The restore that follows has the same warnings.
+		r.warnings = append(r.warnings, plan.warnings...)
+	}
+	saveAs := func(value any) func(context.Context, []client.ACL) error {
+		return func(ctx context.Context, acls []client.ACL) error {
+			return hideRefusal(r.save(ctx, aclRecords(kindACL, acls, value)...))
+		}
+	}
+	err = apply.ACLs(ctx, r.cluster.Admin, apply.ACLChanges{
+		Missing: plan.missing, Revoked: plan.revoked, Subject: "ACLs",
+		BeforeCreate: saveAs(false), AfterDelete: saveAs(nil),
 	})
+	if err == nil && len(plan.missing) > 0 {
+		present, err = awaitACLs(ctx, r.cluster, plan.missing)
+	}
+	if err != nil {
+		return err
+	}
+	// An ACL counts as created once a broker has shown it. If it is gone later, an operator has deleted it.
+	return saveAs(true)(ctx, slices.DeleteFunc(present, func(acl client.ACL) bool {
+		isCreated, isSaved := r.saved.acls[state.ACL(acl)]
+		return isCreated || !isSaved
+	}))
+}
+
+// awaitACLs returns the ACLs of a cluster when they include some new ones.
+func awaitACLs(ctx context.Context, cluster *inspect.Cluster, created []client.ACL) (present []client.ACL, err error) {
+	err = await(ctx, cluster, func() error {
+		present, err = cluster.Admin.DescribeACLs(ctx, client.ACLFilter{})
+		if err != nil {
+			return fmt.Errorf("list its ACLs: %w", err)
+		}
+		exists := setOfACLs(present)
+		if slices.ContainsFunc(created, func(acl client.ACL) bool { return !exists[acl] }) {
+			return errNotVisible
+		}
+		return nil
+	})
+	return present, err
+}
+
+func setOfACLs(acls []client.ACL) map[client.ACL]bool {
+	set := make(map[client.ACL]bool, len(acls))
+	for _, acl := range acls {
+		set[acl] = true
+	}
+	return set
 }
 
 // aclRecords returns the changes that save some ACLs under a kind, or forget them if the value is nil.

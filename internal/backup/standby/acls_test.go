@@ -156,6 +156,7 @@ func TestALaterPromotionListsTheACLsThatItDeletes(t *testing.T) {
 		"the backup cannot read them": {change: func(p *promotion) { p.newest.Access.ACLsUnknown = true }},
 	} {
 		later := &promotion{PromotionOptions: p.promotionOptions(Selection{}), saved: must(readSavedState(t.Context(), p.options.Cluster)), newest: state.Point{State: state.New()}, number: 1}
+		later.record.Parts = []part{{}}
 		c.change(later)
 		report := later.newReport()
 		check(t, later.describeRevokedACLs(t.Context(), report))

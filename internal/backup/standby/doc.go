@@ -40,6 +40,8 @@
 //  8. A standby follows one backup, and a follower never goes back to an older point.
 //  9. The saved point covers each record of a followed partition, so that a promotion needs no backup.
 //
+// 10. No change of an ACL opens a topic of the standby's own, or a promoted one. A promotion opens only its own topics.
+//
 // # Files
 //
 //	api.go          the options and the status of a follower
@@ -54,6 +56,9 @@
 //	records.go      imports records, and raises log starts
 //	acls.go         follows ACLs
 //	producer_ids.go keeps the producer ids above the source's
+//	acl_scope.go    keeps the source's ACLs from opening other topics
+//	in_use.go       refuses a cluster that has records
+//	automatic_topics.go   keeps clients from creating topics by asking for them
 //	quotas.go       follows quotas
 //	promotion.go    the request, the report, and which points are promoted
 //	promotion_plan.go     what a promotion tells its user, and the restores that it runs

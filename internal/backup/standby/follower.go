@@ -124,8 +124,8 @@ func (f *Follower) asWriter(ctx context.Context, work func(context.Context, *ses
 	return role.run(ctx)
 }
 
-// checkClusters refuses to follow a cluster's own backup, and prepares the saved state. It needs no store
-// once the standby has a state, because the store may be gone after a promotion.
+// checkClusters refuses the backup's own cluster and any other that is in use, and prepares the saved state. It needs
+// no store once the standby has a state, because the store may be gone after a promotion.
 func (f *Follower) checkClusters(ctx context.Context) error {
 	cluster := f.options.Cluster
 	if exists, err := hasSavedState(ctx, cluster); exists || err != nil {
@@ -143,6 +143,9 @@ func (f *Follower) checkClusters(ctx context.Context) error {
 		if _, same := point.Topics[state.ID(t.ID)]; same {
 			return fmt.Errorf("bootstrap.servers names the cluster that the backup is of (%s); it must name the standby", point.Cluster.ID)
 		}
+	}
+	if err := refuseClusterInUse(ctx, cluster); err != nil {
+		return err
 	}
 	return createStateTopic(ctx, cluster)
 }
@@ -250,7 +253,7 @@ func (s *session) saveStandby(ctx context.Context, standby savedStandby) error {
 func (f *Follower) scopeIn(saved *savedState) scope {
 	return scope{
 		selects:          func(name string) bool { return !saved.wasPromotedByName(name) },
-		followsAccess:    len(saved.promotions) == 0,
+		followsAccess:    true,
 		skipACLs:         f.options.SkipACLs,
 		replicas:         f.options.Replicas,
 		deletedRetention: f.options.DeletedRetention,

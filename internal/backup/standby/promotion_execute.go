@@ -249,6 +249,11 @@ func (e *execution) finish(ctx context.Context, report *Report) error {
 	if e.record.Planned {
 		e.confirmSource(ctx, report)
 	}
+	if !e.saved.awaitsPromotion(e.newest) {
+		if err := setStandbyKey(ctx, e.Cluster, false); err != nil {
+			return err
+		}
+	}
 	e.record.Finished = time.Now().UTC()
 	e.record.Losses = report.Losses[:min(len(report.Losses), maxSavedLosses)]
 	if err := e.session.save(ctx, change{kind: kindPromotion, subject: e.number, value: e.record}); err != nil {

@@ -146,6 +146,9 @@ func (p *promotion) plan(ctx context.Context) (*Report, error) {
 		p.describeSharedGroups(report, part, point)
 	}
 	p.describeDeleted(report)
+	if len(p.Topics) > 0 {
+		report.note("The standby creates no topic automatically until all its topics are promoted. Create the topics that the promoted applications need.")
+	}
 	return report, nil
 }
 
@@ -203,7 +206,8 @@ func (p *promotion) describeStandby(of part, point state.Point) restore.Promotio
 		isRevoked := p.Deleted && !slices.Contains(p.newest.Access.ACLs, state.ACL(acl))
 		return (p.saved.omitsACL(acl) || isRevoked) && !isOfThisPromotion
 	}
-	return restore.Promotion{Topics: topics, Deleted: p.keptDeleted, Omits: omits, DrainedShares: p.drainedShares, Continues: p.continues, SourceHasStopped: p.record.Planned}
+	return restore.Promotion{Topics: topics, Deleted: p.keptDeleted, Omits: omits, Confine: promotionACLScope(p.saved, p.topics, point, of.selects).confine,
+		DrainedShares: p.drainedShares, Continues: p.continues, SourceHasStopped: p.record.Planned}
 }
 
 // describeWindow states the window of loss after a disaster.
@@ -298,8 +302,8 @@ func (p *promotion) describeRevokedACLs(ctx context.Context, report *Report) err
 	if errors.Is(err, kerr.SecurityDisabled) {
 		return nil
 	}
-	_, revoked := p.saved.aclChanges(p.newest.Access, present)
-	for _, acl := range revoked {
+	scope := promotionACLScope(p.saved, p.topics, p.newest, p.record.Parts[0].selects)
+	for _, acl := range scope.plan(p.newest.Access, present).revoked {
 		report.warn("The source has deleted this ACL since an earlier promotion, so it is deleted on the standby too: %s", acl)
 	}
 	return err

@@ -32,8 +32,8 @@ import (
 //     point began that is a cut, and that was applied without a failure.
 //   - topic/"NAME" has a savedTopic, which does not apply to a topic with another id. An extent says which copy of
 //     the backup has the offsets that begin at "from".
-//   - acl/ACL has true. A writer creates this ACL on the standby, and may delete it. ACL has resourceType,
-//     resourceName, patternType, principal, host, operation and permission, in that order.
+//   - acl/ACL has false before a writer creates this ACL on the standby, and true once it exists. A writer may
+//     delete it. ACL has resourceType, resourceName, patternType, principal, host, operation and permission, in that order.
 //   - quota/{"entity":ENTITY,"key":KEY} has true. A writer sets this quota on the standby, and may change it.
 //     ENTITY is a string with the JSON of a map from entity types to names, in which null is the default.
 //   - denial/ACL has true. A promotion creates this ACL at the source, so it must not reach the standby.

@@ -57,11 +57,14 @@ type session struct {
 	access *appliedAccess
 	// producerIDFloor is that of the standby when it was last read or raised.
 	producerIDFloor kafka.ProducerID
+	// hasStandbyKey is nil until the session has set or removed kafka.StandbyKey.
+	hasStandbyKey *bool
 }
 
 // appliedAccess is a point's ACLs and quotas, with the warnings about them.
 type appliedAccess struct {
 	state.Access
+	scope    aclScope
 	warnings []string
 }
 
@@ -128,11 +131,13 @@ type rules struct {
 	reloadsAtOnce bool
 	// toleratesDamage does not count it as a failure that a partition stops at a damaged object.
 	toleratesDamage bool
+	// grantsOnlySelected creates no ACL that opens a followed topic outside the scope.
+	grantsOnlySelected bool
 }
 
 // promotionRules make the topics equal the point. The restore that follows meets any damage too, and can accept it.
 func promotionRules() rules {
-	return rules{keepsExpired: true, freesNames: true, reloadsAtOnce: true, toleratesDamage: true}
+	return rules{keepsExpired: true, freesNames: true, reloadsAtOnce: true, toleratesDamage: true, grantsOnlySelected: true}
 }
 
 // round applies one point.
@@ -169,8 +174,9 @@ func (s *session) apply(ctx context.Context, backup *journal.Reader, point state
 	r := &round{session: s, scope: within, backup: backup, point: point}
 	r.saver.round = r
 	steps := []func(context.Context) error{
-		r.followProducerIDs, r.followAccess,
-		r.listTopics, r.removeDeletedTopics, r.addTopics, r.configureTopics,
+		r.listTopics,
+		r.followProducerIDs, r.followStandbyKey, r.followAccess,
+		r.removeDeletedTopics, r.addTopics, r.configureTopics,
 	}
 	recordSteps := []func(context.Context) error{
 		r.readEnds, r.saver.prepare, r.checkHistories, r.importRecords, r.saver.finish, r.adoptRenewedCopies, r.raiseLogStarts,

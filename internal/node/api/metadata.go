@@ -1,6 +1,7 @@
 package api
 
 import (
+	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/peer"
 
+	"barnabas/internal/base/immut"
 	"barnabas/internal/base/ptr"
 	"barnabas/internal/protocol/signals"
 
@@ -268,7 +270,17 @@ func (o *Options) offlineReplicas(img *image.Image, p *image.Partition, c *call)
 }
 
 func (b *Broker) mayAutoCreate(c *call, req *kmsg.MetadataRequest) bool {
-	return b.Config.Topics.AutoCreateEnable && (req.Version < 4 || req.AllowAutoTopicCreation)
+	return b.Config.Topics.AutoCreateEnable && (req.Version < 4 || req.AllowAutoTopicCreation) && !b.isStandby()
+}
+
+// isStandby reports whether the cluster has kafka.StandbyKey.
+func (b *Broker) isStandby() bool {
+	overrides := b.Image().Configs.Of(image.ConfigResource{Type: image.TopicResource, Name: kafka.StandbyStateTopic})
+	if _, set := immut.Get(overrides, kafka.StandbyKey); !set {
+		return false
+	}
+	settings, _ := b.Config.Topic(maps.Collect(immut.All(overrides))) // An invalid value of another key does not matter.
+	return settings.Standby
 }
 
 // create asks the controller for topics that are not there. The client is told

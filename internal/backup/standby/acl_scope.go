@@ -1,0 +1,188 @@
+package standby
+
+import (
+	"fmt"
+	"slices"
+
+	"barnabas/client"
+	"barnabas/internal/backup/apply"
+	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
+	"barnabas/internal/protocol/kafka"
+)
+
+// The source's ACLs are about the source's data. The standby can also have topics that the source has no say in:
+// its own, such as those of a registry, and those that were promoted earlier. These rules keep invariant 10:
+//
+//   - An ALLOW whose prefix or wildcard covers such a topic is created only as literal ACLs of the selected topics.
+//   - A DENY that covers such a topic leaves a literal DENY on it when it is deleted.
+//   - After the first promotion, an ACL that a writer has created and an operator has deleted is not created again.
+//   - After the first promotion, a follower changes only the ACLs of followed topics, because the standby has
+//     clients. The other changes wait for the next promotion, whose plan lists the deletions.
+
+// aclScope says which topics of the standby get their ACLs from the source.
+type aclScope struct {
+	saved *savedState
+	// selected are the topics that get the source's grants, and others the remaining ones, without the internal
+	// topics of Kafka and of the standby. Both are in order.
+	selected, others []string
+	// onlySelected leaves alone each ACL that is not about selected topics alone.
+	onlySelected bool
+}
+
+// followerACLScope selects all topics that are followed, or are about to be.
+func followerACLScope(saved *savedState, topics map[string]*topic, point state.Point) aclScope {
+	selected := map[string]bool{}
+	for _, t := range point.Topics {
+		selected[t.Name] = isFollowable(t) && topics[t.Name] == nil && !saved.wasPromotedByName(t.Name)
+	}
+	for name, t := range topics {
+		selected[name] = t.followed && !saved.wasPromotedByName(name)
+	}
+	s := newACLScope(saved, topics, selected)
+	s.onlySelected = len(saved.promotions) > 0
+	return s
+}
+
+// promotionACLScope selects the topics that a promotion opens, or has opened before an interruption.
+func promotionACLScope(saved *savedState, topics map[string]*topic, point state.Point, selects func(name string) bool) aclScope {
+	selected := map[string]bool{}
+	for _, inPoint := range point.Topics {
+		t := topics[inPoint.Name]
+		isOwn := t != nil && !t.followed && saved.topics[t.Name].ID != state.ID(t.ID)
+		selected[inPoint.Name] = isFollowable(inPoint) && selects(inPoint.Name) && !isOwn
+	}
+	return newACLScope(saved, topics, selected)
+}
+
+func newACLScope(saved *savedState, topics map[string]*topic, selected map[string]bool) aclScope {
+	s := aclScope{saved: saved}
+	for _, name := range sorting.Keys(selected) {
+		if selected[name] {
+			s.selected = append(s.selected, name)
+		}
+	}
+	s.others = slices.AppendSeq(sorting.Keys(topics), saved.promotedByName)
+	s.others = slices.DeleteFunc(s.others, func(name string) bool { return selected[name] || isInternalTopic(name) })
+	sorting.Sort(s.others)
+	s.others = slices.Compact(s.others)
+	return s
+}
+
+func isInternalTopic(name string) bool {
+	return kafka.IsInternalTopic(name) || name == kafka.RemoteLogMetadataTopic || kafka.IsStandbyTopic(name)
+}
+
+func (s aclScope) equal(other aclScope) bool {
+	return slices.Equal(s.selected, other.selected) && slices.Equal(s.others, other.others) && s.onlySelected == other.onlySelected
+}
+
+func namesOneTopic(acl client.ACL) bool {
+	return acl.ResourceType == "TOPIC" && acl.PatternType == "LITERAL" && acl.ResourceName != "*"
+}
+
+// covered returns those of some sorted topics that an ACL is about.
+func covered(acl client.ACL, sorted []string) []string {
+	if !namesOneTopic(acl) {
+		return slices.DeleteFunc(slices.Clone(sorted), func(name string) bool { return !apply.Covers(acl, name) })
+	}
+	if _, found := slices.BinarySearch(sorted, acl.ResourceName); found {
+		return []string{acl.ResourceName}
+	}
+	return nil
+}
+
+func literals(acl client.ACL, topics []string) []client.ACL {
+	acls := make([]client.ACL, len(topics))
+	for i, name := range topics {
+		acls[i] = apply.Literal(acl, name)
+	}
+	return acls
+}
+
+// wasDeletedByOperator reports whether an ACL that the standby lacks was there when it had clients.
+func (s aclScope) wasDeletedByOperator(missing client.ACL) bool {
+	return len(s.saved.promotions) > 0 && s.saved.acls[state.ACL(missing)]
+}
+
+// confine returns what the standby may get in place of some ACLs that it lacks, and a sentence for each difference.
+func (s aclScope) confine(missing []client.ACL) (allowed []client.ACL, warnings []string) {
+	for _, acl := range missing {
+		others := covered(acl, s.others)
+		switch {
+		case s.wasDeletedByOperator(acl):
+			warnings = append(warnings, fmt.Sprintf("This ACL of the source has been deleted on the standby, and is not created again: %s", acl))
+		case acl.Permission != "ALLOW" || len(others) == 0:
+			allowed = append(allowed, acl)
+		case !namesOneTopic(acl):
+			allowed = append(allowed, slices.DeleteFunc(literals(acl, covered(acl, s.selected)), s.wasDeletedByOperator)...)
+			warnings = append(warnings, fmt.Sprintf("An ACL of the source would also open other topics of the standby: %s. So each of the source's topics gets a literal "+
+				"copy, and topics that are created later get none. If it should apply to all of them, create it on the standby: %s", listNames(others), acl))
+		}
+	}
+	return allowed, warnings
+}
+
+// aclPlan is the changes that bring the ACLs of a scope up to a point.
+type aclPlan struct {
+	missing, revoked []client.ACL
+	// unapplied are the restrictions of the source that the standby lacks, and that this plan does not bring.
+	unapplied []client.ACL
+	warnings  []string
+}
+
+// plan compares the ACLs of a point with those that are present on the standby.
+func (s aclScope) plan(point state.Access, present []client.ACL) (p aclPlan) {
+	exists := setOfACLs(present)
+	missing, revoked := s.saved.aclChanges(point, present)
+	allowed, warnings := s.confine(missing)
+	p.warnings = warnings
+	wanted := map[client.ACL]bool{}
+	for _, acl := range allowed {
+		if !exists[acl] && !wanted[acl] && s.mayChange(acl) {
+			p.missing = append(p.missing, acl)
+		}
+		wanted[acl] = true
+	}
+	isCopy := map[client.ACL]bool{}
+	for _, acl := range missing {
+		switch {
+		case acl.Permission == "DENY" && (!wanted[acl] || !s.mayChange(acl)):
+			p.unapplied = append(p.unapplied, acl)
+		case acl.Permission == "ALLOW" && !wanted[acl]:
+			for _, literal := range literals(acl, covered(acl, s.selected)) {
+				isCopy[literal] = true
+			}
+		}
+	}
+	for _, acl := range revoked {
+		switch {
+		case isCopy[acl]: // It stays saved even if an operator has deleted it, so that it is not created again.
+		case !exists[acl]:
+			p.revoked = append(p.revoked, acl)
+		case s.mayChange(acl):
+			p.revoke(s, acl)
+		case acl.Permission == "ALLOW":
+			p.unapplied = append(p.unapplied, acl)
+		}
+	}
+	return p
+}
+
+func (s aclScope) mayChange(acl client.ACL) bool {
+	return !s.onlySelected || (len(covered(acl, s.selected)) > 0 && len(covered(acl, s.others)) == 0)
+}
+
+// revoke deletes an ACL that the standby has, without opening any other topic.
+func (p *aclPlan) revoke(s aclScope, acl client.ACL) {
+	others := covered(acl, s.others)
+	// Such an ACL can be the copy of a pattern, which the follower still wants.
+	isOfAnotherTopic := namesOneTopic(acl) && len(others) > 0
+	if isOfAnotherTopic && (acl.Permission == "DENY" || len(s.saved.promotions) > 0) {
+		return
+	}
+	if acl.Permission == "DENY" {
+		p.missing = append(p.missing, literals(acl, others)...)
+	}
+	p.revoked = append(p.revoked, acl)
+}
