@@ -27,7 +27,7 @@ func (r *reasons) add(format string, names []string) {
 // differences returns all that keeps a point from being promoted in a planned move.
 func (s *sourceState) differences(of part, point state.Point, denials map[state.ACL]bool) []string {
 	all := reasons(s.dataDifferences(of, point))
-	all.add("the members of these groups to stop and leave: %s (--remove-members saves the session timeout of stopped ones)", s.groupsWithMembers(of))
+	all.add("the members of these groups to stop and leave: %s (--remove-members saves the session timeout of stopped ones that have no lag)", s.groupsWithMembers(of))
 	var open []string
 	for producer, topic := range openTransactions(of, point) {
 		name := cmp.Or(s.transactionalIDs[producer], fmt.Sprintf("producer %d", producer))

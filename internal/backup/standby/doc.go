@@ -10,7 +10,7 @@
 //     held topic of the standby that names the source's topic in its configuration.
 //   - A promotion is a restore that finishes followed topics, and releases them. It is planned if the source is
 //     still running, and is compared with the point. A part is the topics that it promotes from one point.
-//   - A denial is an ACL with which a planned promotion denies writes at the source.
+//   - A denial is an ACL with which a planned promotion denies writes or commits at the source.
 //   - The writer is the one follower or promotion that may change the standby at a time.
 //   - The saved state is what the writer keeps in a topic of the standby. A session is what it knows about the
 //     standby in memory, and a round applies one point within a session.
@@ -35,7 +35,8 @@
 //  3. Only followed topics, and ACLs and quotas that were saved before their creation, are changed or deleted.
 //  4. A topic that the source has deleted stays until a point is later than its retention, or a promotion takes its name.
 //  5. A promotion is saved before it appends or releases anything, and no follower touches its topics afterwards.
-//  6. A planned promotion reports no loss only if the source equals its point before and after the release.
+//  6. A planned promotion reports no loss only if the source equals its point before and after the release. It begins
+//     only with denials that are expected to stop the source's clients, or with the user's word that they have stopped.
 //  7. An ACL with which a promotion denies writes at the source does not reach the standby.
 //  8. A standby follows one backup, and a follower never goes back to an older point.
 //  9. The saved point covers each record of a followed partition, so that a promotion needs no backup.
@@ -66,10 +67,13 @@
 //	promotion_alone.go    a promotion from the saved point, without the backup
 //	promoted_ends.go      saves and reads where the promoted partitions end
 //	source_watch.go       looks for the records that the source takes after a promotion
-//	source.go       reads the source for a planned promotion, and waits for it
+//	source.go       reads the source for a planned promotion
+//	switchover.go   waits until the source's clients have stopped
+//	source_clients.go     names its recent writers and members
+//	source_alive.go       notices that a source which is said to be lost is alive
 //	differences.go  compares the source with a point
 //	share_groups.go finds the acknowledgements that a start offset does not show
 //	promoted_earlier.go   compares the source with promotions that have ended
 //	members.go      removes the members that have stopped without leaving their groups
-//	denial.go       denies writes at the source
+//	denial.go       denies writes at the source, and words the result by its effect
 package standby

@@ -14,6 +14,7 @@ import (
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/journal"
 	"barnabas/internal/backup/journal/journaltest"
+	"barnabas/internal/backup/standby/quiesce"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/testrun"
 	"barnabas/internal/base/testwait"
@@ -37,6 +38,8 @@ func must[T any](value T, err error) T {
 	}
 	return value
 }
+
+func denialOf(topic string) client.ACL { return quiesce.TopicDenial(topic) }
 
 func check(t *testing.T, err error) {
 	t.Helper()

@@ -29,11 +29,19 @@ type PromotionOptions struct {
 	Selection
 	// Source makes the promotion a planned one. It is nil after a disaster.
 	Source *inspect.Cluster
-	// DenyWrites creates ACLs in the Source, and RemoveMembers empties its groups once it is idle.
-	// Timeout limits each wait for it.
-	DenyWrites    bool
+	// SourceConnection has the options with which barnabas acls reaches the Source.
+	SourceConnection []string
+	// Denial says whether ACLs are created in the Source, and RemoveMembers empties its groups once it is idle.
+	Denial        DenialMode
 	RemoveMembers bool
-	Timeout       time.Duration
+	// WritersStopped is the user's word that the clients of the Source stop, which is needed unless a denial stops them.
+	WritersStopped bool
+	// IdleTime, unless zero, is how long the Source must be silent, whatever its usual pauses. Timeout limits each wait for it.
+	IdleTime, Timeout time.Duration
+	// ConfirmedCluster, unless empty, must be the id of the Cluster, which is then promoted although its source is alive.
+	ConfirmedCluster string
+	// Confirm asks the user, and returns nil for yes. It is nil if nobody can be asked.
+	Confirm func(question string, details []string) error
 	// These are as in a restore. A promotion takes Replicas and SkipACLs from the follower if they are zero.
 	OffsetMargin *int64
 	Replicas     int

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"barnabas/client"
 	"barnabas/internal/base/retry"
 )
 
@@ -38,10 +37,14 @@ func Promote(ctx context.Context, o PromotionOptions) (report *Report, err error
 		return p.reportFinished(), nil
 	}
 	// The follower keeps working during this wait, because the promotion is not the writer yet.
+	source := &switchover{}
 	if o.Source != nil && !p.continues {
-		if err := p.awaitSource(ctx, sourceIdleTime); err != nil {
-			return nil, fmt.Errorf("%w: %w", errNothingPromoted, err)
-		}
+		source, err = stopSource(ctx, p)
+	} else {
+		err = confirmLostSource(ctx, p)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", errNothingPromoted, err)
 	}
 	o.Progress("waiting for the follower to stop")
 	role := writerRole{cluster: o.Cluster, rank: promotionRank}
@@ -49,7 +52,7 @@ func Promote(ctx context.Context, o PromotionOptions) (report *Report, err error
 	// The error of the work says how far it came, also if the context has ended.
 	var workErr error
 	role.work = func(ctx context.Context, stillWriter func() error) error {
-		report, workErr = promoteAsWriter(ctx, o, stillWriter)
+		report, workErr = promoteAsWriter(ctx, o, source, stillWriter)
 		return workErr
 	}
 	err = role.run(ctx)
@@ -65,16 +68,16 @@ type execution struct {
 	session *session
 	// warnings are those of the last attempt to apply the points.
 	warnings []string
-	// denied are the ACLs that this run has tried to create at the source.
-	denied []client.ACL
+	// switchover is the source's side of a planned promotion.
+	switchover *switchover
 }
 
-func promoteAsWriter(ctx context.Context, o PromotionOptions, stillWriter func() error) (*Report, error) {
+func promoteAsWriter(ctx context.Context, o PromotionOptions, source *switchover, stillWriter func() error) (*Report, error) {
 	s, err := openSession(ctx, o.Cluster, slog.New(slog.DiscardHandler), stillWriter)
 	if err != nil {
 		return nil, err
 	}
-	e := &execution{session: s}
+	e := &execution{session: s, switchover: source}
 	defer func() { e.session.close() }()
 	// Another promotion may have run since the first look.
 	e.promotion, err = newPromotionAs(ctx, o, s.saved, s)
@@ -103,11 +106,7 @@ func promoteAsWriter(ctx context.Context, o PromotionOptions, stillWriter func()
 func (e *execution) begin(ctx context.Context) (*Report, error) {
 	report, err := e.prepare(ctx)
 	if err != nil {
-		undoErr := e.allowWritesAgain(ctx)
-		if undoErr == nil && len(e.denied) > 0 {
-			return report, fmt.Errorf("%w, and the source accepts writes again: %w", errNothingPromoted, err)
-		}
-		return report, fmt.Errorf("%w: %w", errNothingPromoted, errors.Join(err, undoErr))
+		return report, e.switchover.giveUp(ctx, e.PromotionOptions, err)
 	}
 	if err := savePromotion(ctx, e); err != nil {
 		return report, fmt.Errorf("the promotion may have begun, and the same command continues it: %w", err)
@@ -142,27 +141,26 @@ func (e *execution) catchUp(ctx context.Context) error {
 	if e.Source == nil {
 		return e.applyParts(ctx)
 	}
-	if err := e.awaitSource(ctx, 0); err != nil {
-		return err
-	}
-	if e.DenyWrites {
-		if err := e.denyWrites(ctx); err != nil {
-			return err
-		}
-		// A write that was authorized before a broker got the ACL may still arrive.
-		if err := e.awaitSource(ctx, sourceIdleTime); err != nil {
-			return err
-		}
+	if e.switchover.reading == nil {
+		return errors.New("the standby has changed since the plan; run the command again")
 	}
 	for {
+		if err := e.switchover.await(ctx, e.promotion); err != nil {
+			return err
+		}
+		// Each round denies again, because a later point may have more topics and groups.
+		created, err := e.switchover.denyWrites(ctx, e.promotion, e.session.save)
+		if err != nil {
+			return err
+		}
+		if created {
+			continue
+		}
 		if err := e.applyParts(ctx); err != nil {
 			return err
 		}
 		if len(e.compare(ctx, e.record.Parts[0], e.newest)) == 0 {
 			return nil
-		}
-		if err := e.awaitSource(ctx, sourceIdleTime); err != nil {
-			return err
 		}
 	}
 }
@@ -272,6 +270,7 @@ func (e *execution) confirmSource(ctx context.Context, report *Report) {
 	}
 	e.Progress("comparing the source again")
 	point, err := e.pointOf(ctx, promoted)
+	compared := time.Now()
 	var source *sourceState
 	if err == nil {
 		source, err = e.readSourceWithRetries(ctx, promoted, point)
@@ -287,12 +286,5 @@ func (e *execution) confirmSource(ctx context.Context, report *Report) {
 		report.lose("These share groups have acknowledged records after one that they have not finished, and get them again: %s. barnabas share-groups --describe at the source shows their start offsets and lags.", listNames(groups))
 	}
 	e.compareEarlierPromotions(ctx, report)
-	switch {
-	case len(report.Losses) > 0:
-	case e.SkipOffsets:
-		report.note("No record is lost: the source still has the same records as the promoted topics. The groups got no offsets, because of --skip-offsets.")
-	default:
-		report.note("Nothing is lost: the source still has the same records and committed offsets as the promoted topics.")
-	}
-	e.describeOwnDenials(report)
+	describeOutcome(ctx, e.promotion, point, compared, report)
 }

@@ -42,6 +42,7 @@ func PlanPromotion(ctx context.Context, o PromotionOptions) (*Report, error) {
 		return nil, err
 	}
 	p.describeLag(report)
+	describeLivingSource(p, report)
 	if err := p.describeRevokedACLs(ctx, report); err != nil {
 		return nil, err
 	}
@@ -51,13 +52,18 @@ func PlanPromotion(ctx context.Context, o PromotionOptions) (*Report, error) {
 	if err := p.checkSourceID(ctx); err != nil {
 		return nil, err
 	}
-	p.describeDenials(ctx, report)
+	if err := describeSwitchover(ctx, p, report); err != nil {
+		return nil, err
+	}
 	p.compareEarlierPromotions(ctx, report)
 	report.WaitsFor = append(report.WaitsFor, p.compare(ctx, p.record.Parts[0], p.newest)...)
 	return report, nil
 }
 
 func readPromotion(ctx context.Context, o PromotionOptions) (*promotion, error) {
+	if err := checkConfirmedCluster(ctx, o); err != nil {
+		return nil, err
+	}
 	saved, err := readSavedState(ctx, o.Cluster)
 	if errors.Is(err, errNoState) {
 		return nil, fmt.Errorf("%w; --bootstrap-server must name the cluster that barnabas standby writes to, and barnabas cluster restore fills any other", err)

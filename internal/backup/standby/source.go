@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -22,8 +21,6 @@ import (
 )
 
 const (
-	// sourceIdleTime is how long the source's log ends and committed offsets must stay the same for it to count as idle.
-	sourceIdleTime = 3 * time.Second
 	// sourcePause is the time between two readings of the source.
 	sourcePause = 500 * time.Millisecond
 	// sourceAttempts is how often the last comparison tries to read it.
@@ -195,57 +192,6 @@ func unreadable(err error) string { return "the source, which cannot be read: " 
 // isUnchangedSince reports whether nothing was written or committed in the part between two readings.
 func (s *sourceState) isUnchangedSince(of part, before *sourceState) bool {
 	return before != nil && maps.Equal(s.ends, before.ends) && maps.Equal(s.positionsIn(of), before.positionsIn(of))
-}
-
-// awaitSource waits until the source equals a restore point, and has been idle for idleTime. It leaves that point
-// in newest and in the record. It moves on to a newer point only while the current one does not match, because a
-// newer one can be worse: the denial may be the first ACL of a topic, and then keeps the backup from reading that
-// topic.
-func (p *promotion) awaitSource(ctx context.Context, idleTime time.Duration) error {
-	deadline := time.Now().Add(p.Timeout)
-	var before *sourceState
-	var changed, removed time.Time
-	var reported []string
-	for {
-		of := p.record.Parts[0]
-		source, err := p.readSource(ctx, of, p.newest)
-		var reasons []string
-		if err != nil {
-			reasons = []string{unreadable(err)}
-		} else {
-			reasons = source.differences(of, p.newest, p.saved.denials)
-		}
-		if err != nil || !source.isUnchangedSince(of, before) {
-			changed = time.Now()
-		}
-		before = source
-		if len(reasons) == 0 && time.Since(changed) >= idleTime && time.Since(removed) >= rejoinTime {
-			return nil
-		}
-		isIdle := err == nil && time.Since(changed) >= sourceIdleTime
-		mayRemove := p.RemoveMembers && isIdle && time.Since(removed) >= removalPause
-		if mayRemove && len(source.groupsWithMembers(of)) > 0 {
-			if err := p.removeMembers(ctx, source.groupsWithMembers(of)); err != nil {
-				return err
-			}
-			removed = time.Now()
-		}
-		if len(reasons) > 0 && !slices.Equal(reasons, reported) {
-			p.Waiting(reasons)
-			reported = reasons
-		}
-		if len(reasons) > 0 && time.Now().After(deadline) {
-			return fmt.Errorf("after %v, the promotion was still waiting for %s", p.Timeout, strings.Join(reasons, "; and for "))
-		}
-		if !retry.Sleep(ctx, sourcePause) {
-			return ctx.Err()
-		}
-		if len(reasons) > 0 {
-			if err := p.moveToNewestPoint(ctx); err != nil {
-				return err
-			}
-		}
-	}
 }
 
 func (p *promotion) moveToNewestPoint(ctx context.Context) error {

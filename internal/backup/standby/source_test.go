@@ -10,6 +10,7 @@ import (
 	"barnabas/client"
 	"barnabas/internal/backup"
 	"barnabas/internal/backup/inspect"
+	"barnabas/internal/backup/standby/quiesce"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/objectstore/memstore"
@@ -57,8 +58,10 @@ func (m *move) awaitTopic(name string, exists bool) {
 func (m *move) newExecution(s Selection) *execution {
 	o := m.promotionOptions(s)
 	o.Source = m.from
+	o.IdleTime = quiesce.MinIdleTime
 	e := &execution{session: m.openSession()}
 	e.promotion = must(newPromotion(m.t.Context(), o, e.session.saved))
+	e.switchover = must(newSwitchover(m.t.Context(), e.promotion))
 	return e
 }
 
@@ -74,7 +77,7 @@ func TestAPlannedPromotionComparesTheSourceBeforeAndAfter(t *testing.T) {
 	e := m.newExecution(Selection{})
 	check(t, e.checkSourceID(ctx))
 	check(t, e.catchUp(ctx))
-	wantText(t, "notes", confirm(e).Notes, "Nothing is lost")
+	wantText(t, "notes", confirm(e).Notes, "the same records and committed offsets as the promoted topics. Nothing is known to keep a client")
 
 	m.write("orders")
 	if err := e.catchUp(ctx); err == nil || !strings.Contains(err.Error(), "the newest records of these topics: orders") {
@@ -166,18 +169,20 @@ func TestAPromotionThatIsGivenUpRemovesOnlyItsOwnDenials(t *testing.T) {
 		selection Selection
 		want      string
 	}{
-		{want: "* audit"},
-		{selection: Selection{Exclude: []string{"other"}}, want: "audit orders"},
+		{want: "* * audit"},
+		{selection: Selection{Exclude: []string{"other"}}, want: "audit billing orders"},
 		{selection: Selection{Topics: []string{"audit"}}, want: "audit"},
 		// The backup has copied the denial of the run before.
-		{selection: Selection{Topics: []string{"orders"}}, want: "audit orders"},
-		{selection: Selection{Topics: []string{"orders"}}, want: "audit orders"},
+		{selection: Selection{Topics: []string{"orders"}}, want: "audit billing orders"},
+		{selection: Selection{Topics: []string{"orders"}}, want: "audit billing orders"},
 	} {
 		e := m.newExecution(c.selection)
-		check(t, e.denyWrites(ctx))
+		must(e.switchover.denyWrites(ctx, e.promotion, e.session.save))
 		wantAtSource(c.want)
 		m.backUp()
-		check(t, e.allowWritesAgain(ctx))
+		if err := e.switchover.giveUp(ctx, e.PromotionOptions, errProblems); strings.Contains(err.Error(), "may still deny") {
+			t.Fatal(err)
+		}
 		wantAtSource("audit")
 		if e.saved.denials[state.ACL(denialOf("audit"))] {
 			t.Errorf("%+v: the source's own ACL is saved as a denial", c.selection)

@@ -231,8 +231,8 @@ var standbyFaults = []fault{
 	{
 		name:    "denial_not_reported",
 		file:    standbyDir + "/denial.go",
-		is:      "if len(e.denied) > 0 {",
-		becomes: "if len(e.denied) > 0 && !PLANTED {",
+		is:      "&& len(created) > 0 {",
+		becomes: "&& len(created) > 0 && !PLANTED {",
 		test:    "TestTheDenialOfWritesStaysAtTheSource",
 		testDir: backupTools,
 	},

@@ -10,6 +10,7 @@
 //	promote_store.go  its --from, which is optional
 //	promote_ends.go   the ends of the partitions in its result
 //	lost_records.go   cluster lost-records
+//	promote_source.go its options for the source, and its questions
 //	points.go         cluster restore-points
 //	verify_backup.go  cluster verify-backup
 //	freshness.go      its --max-age

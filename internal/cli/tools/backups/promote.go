@@ -26,10 +26,14 @@ func promoteCommand() command {
 			promoteFromOption(),
 			{Name: "source", Argument: options.Required, Value: "host:port", Help: "For a planned move: the brokers of the old cluster. The command waits until its clients have stopped and the standby has everything."},
 			{Name: "source-config", Argument: options.Required, Value: "property file", Help: "Properties for the clients of --source."},
-			{Name: "deny-writes", Help: "When the source stands still, create ACLs there that deny writes to the promoted topics."},
-			{Name: "remove-members", Help: "When the source stands still, remove the members of its groups, as stopped Streams applications and static members do not leave. A running member joins again, and is waited for."},
+			{Name: "writers-stopped", Help: "Your word that all producers and consumers of the source stop. Without a terminal, it is needed unless ACLs can stop them. The command still waits until they are silent."},
+			{Name: "no-deny-writes", Help: "Leave the source's ACLs alone. By default, when its clients have stopped, it gets ACLs that deny writes to the promoted topics and the use of their groups."},
+			{Name: "deny-writes", Help: "Create those ACLs although the source sets allow.everyone.if.no.acl.found or does not show it, and fail if that is impossible."},
+			{Name: "idle-time", Argument: options.Required, Value: "duration", Help: "How long the source must be without records and commits. The default is twice the usual pause of each topic, and at least 3s."},
+			{Name: "remove-members", Help: "When the source is idle, remove the members of groups without lag, as stopped Streams applications and static members do not leave. A running member joins again, and is waited for."},
 			{Name: "timeout", Argument: options.Required, Value: "duration", Default: "10m", Help: "How long to wait for the source before giving up without a promotion."},
 			{Name: "source-lost", Help: "After a disaster: promote the newest restore point without the source. What it acknowledged later is lost."},
+			{Name: "confirm-cluster", Argument: options.Required, Value: "cluster id", Help: "Promote only if the standby has this cluster id, and then also if a source that is said to be lost is alive, as in a drill."},
 			{Name: "deleted", Help: "Promote topics that the source has deleted and the standby has kept, each as it was at its last restore point."},
 			{Name: "execute", Help: "Run the plan. Without it, the command only prints the plan."},
 			{Name: "topic", Argument: options.Required, Many: true, Value: "topic", Help: "Promote only this topic, with the offsets of its groups. May be repeated. The other topics are still followed."},
@@ -46,12 +50,12 @@ func promoteCommand() command {
 
 func preparePromote(set *options.Set) (func(*session) (int, error), error) {
 	o := standby.PromotionOptions{
-		Topics:     tool.SortedSet(set.All("topic")),
-		Exclude:    tool.SortedSet(strings.Fields(strings.ReplaceAll(strings.Join(set.All("exclude"), " "), ",", " "))),
-		Deleted:    set.Has("deleted"),
-		DenyWrites: set.Has("deny-writes"), RemoveMembers: set.Has("remove-members"),
+		Topics:   tool.SortedSet(set.All("topic")),
+		Exclude:  tool.SortedSet(strings.Fields(strings.ReplaceAll(strings.Join(set.All("exclude"), " "), ",", " "))),
+		Deleted:  set.Has("deleted"),
 		SkipACLs: set.Has("skip-acls"), SkipOffsets: set.Has("skip-offsets"), AllowGaps: set.Has("allow-gaps"),
 	}
+	sourceErr := readSourceOptions(set, &o)
 	var marginErr, replicasErr, timeoutErr error
 	o.OffsetMargin, marginErr = marginOf(set)
 	o.Replicas, replicasErr = replicasOf(set)
@@ -59,7 +63,7 @@ func preparePromote(set *options.Set) (func(*session) (int, error), error) {
 	if timeoutErr != nil || o.Timeout < 0 {
 		timeoutErr = errors.New("--timeout must be a duration, such as 90s or 10m")
 	}
-	err := errors.Join(checkPromotionStore(set), checkKindOfPromotion(set), tool.Excludes(set, "topic", "exclude"), marginErr, replicasErr, timeoutErr)
+	err := errors.Join(checkPromotionStore(set), checkKindOfPromotion(set), tool.Excludes(set, "topic", "exclude"), marginErr, replicasErr, timeoutErr, sourceErr)
 	return func(s *session) (int, error) {
 		exit, err := runPromote(s, set, o)
 		return exit, offerStandbyAlone(s, set, o, err)
@@ -71,8 +75,10 @@ func checkKindOfPromotion(set *options.Set) error {
 	if set.Has("source") {
 		return errors.Join(tool.Excludes(set, "source", "source-lost"), tool.Excludes(set, "source", "deleted"), tool.Excludes(set, "source", "offset-margin"))
 	}
-	if set.Has("source-config") || set.Has("deny-writes") || set.Has("remove-members") {
-		return errors.New("--source-config, --deny-writes and --remove-members need --source")
+	for _, name := range plannedOptions() {
+		if set.Has(name) {
+			return fmt.Errorf("--%s is for a planned move, so it needs --source", name)
+		}
 	}
 	if !set.Has("source-lost") && !set.Has("deleted") {
 		return errors.New("give --source HOST:PORT for a planned move that loses nothing, or --source-lost after a disaster")
@@ -90,6 +96,7 @@ func runPromote(s *session, set *options.Set, o standby.PromotionOptions) (exit 
 	o.Backup = backup.Bucket
 	o.Progress = s.Progressf
 	o.Waiting = waitingPrinter(s)
+	o.Confirm = confirmOnTerminal(s)
 	if set.Has("source") {
 		target := tool.Target{Servers: set.Get("source"), ConfigFile: set.Get("source-config")}
 		admin, err := tool.OpenAdmin(s.IO, target)

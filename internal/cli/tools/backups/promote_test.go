@@ -14,6 +14,7 @@ import (
 	"barnabas/internal/backup/journal"
 	"barnabas/internal/backup/restore"
 	"barnabas/internal/backup/standby"
+	"barnabas/internal/backup/standby/quiesce"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/cli/tooltest"
@@ -22,6 +23,14 @@ import (
 	"barnabas/internal/services/registry/registrytest"
 	"barnabas/kafkatest"
 )
+
+// sameAtSource is in the result of each planned promotion without a loss.
+const sameAtSource = "the same records and committed offsets as the promoted topics"
+
+// asSource returns the options of a planned promotion that takes the pauses between a test's steps for no producer's.
+func (s *site) asSource() string {
+	return "--source " + s.node.Addr() + " --writers-stopped --idle-time 3s"
+}
 
 // promote runs the command on a standby. It checks the exit code, and that the output has some texts.
 func (s *site) promote(from *site, line string, exit int, texts ...string) string {
@@ -41,6 +50,7 @@ func (s *site) promote(from *site, line string, exit int, texts ...string) strin
 // promoteWith runs a planned promotion of the whole cluster, and calls onStep with each step that it reports.
 func (s *site) promoteWith(ctx context.Context, from *site, onStep func(step string), amend ...func(*standby.PromotionOptions)) (*standby.Report, error) {
 	o := standby.PromotionOptions{Cluster: s.Cluster, Backup: from.bucket(), Source: from.Cluster, Timeout: testwait.Limit,
+		WritersStopped: true, IdleTime: quiesce.MinIdleTime,
 		Progress: func(format string, args ...any) { onStep(fmt.Sprintf(format, args...)) },
 		Waiting:  func(reasons []string) { onStep("waiting for " + strings.Join(reasons, "; ")) }}
 	for _, change := range amend {
@@ -64,7 +74,7 @@ func startFollowedPair(t *testing.T) (source, target *site) {
 func TestAPlannedPromotionNamesWhatItWaitsFor(t *testing.T) {
 	t.Parallel()
 	source, target := startFollowedPair(t)
-	planned := "--source " + source.node.Addr()
+	planned := source.asSource()
 	open := source.begin("payments-7")
 	source.send(open, "orders", "c")
 	source.copyAll()
@@ -83,7 +93,7 @@ func TestAPlannedPromotionNamesWhatItWaitsFor(t *testing.T) {
 	source.awaitMarkers("orders", 5)
 	check(t, member.Close())
 	source.copyAll()
-	target.promote(source, planned+" --execute", 0, "Nothing is lost")
+	target.promote(source, planned+" --execute", 0, sameAtSource)
 	target.wantRecords("orders", "0:a 1:b 2:c 3:d")
 	target.wantRange("orders", 0, 5)
 	target.wantOffset("billing", "orders", 1)
@@ -100,10 +110,10 @@ func TestAPlannedPromotionReportsAWriteAfterItsPoint(t *testing.T) {
 	})
 	check(t, err)
 	wantSentence(t, report.Losses, "The source has changed during the promotion")
-	if slices.ContainsFunc(report.Notes, func(note string) bool { return strings.Contains(note, "Nothing is lost") }) {
+	if slices.ContainsFunc(report.Notes, func(note string) bool { return strings.Contains(note, sameAtSource) }) {
 		t.Errorf("the notes are %q", report.Notes)
 	}
-	target.promote(source, "--execute --source "+source.node.Addr(), 2, "The source has changed")
+	target.promote(source, "--execute "+source.asSource(), 2, "The source has changed")
 }
 
 func TestAPlannedPromotionTakesAWriteDuringItsCatchUp(t *testing.T) {
@@ -118,7 +128,7 @@ func TestAPlannedPromotionTakesAWriteDuringItsCatchUp(t *testing.T) {
 		}
 	})
 	check(t, err)
-	wantSentence(t, report.Notes, "Nothing is lost")
+	wantSentence(t, report.Notes, sameAtSource)
 	target.wantRecords("orders", "0:a 1:b 2:late")
 }
 
@@ -128,14 +138,13 @@ func TestTheDenialOfWritesStaysAtTheSource(t *testing.T) {
 	denials := func(s *site) int {
 		return len(must(s.Admin.DescribeACLs(t.Context(), client.ACLFilter{Permission: "DENY"})))
 	}
-	deny := func(o *standby.PromotionOptions) { o.DenyWrites = true }
 
 	interrupted, interrupt := context.WithCancel(t.Context())
 	_, err := target.promoteWith(interrupted, source, func(step string) {
 		if strings.HasPrefix(step, "bringing the standby") {
 			interrupt()
 		}
-	}, deny)
+	})
 	if !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "the source accepts writes again") {
 		t.Fatalf("the interrupted promotion has returned %v", err)
 	}
@@ -147,15 +156,15 @@ func TestTheDenialOfWritesStaysAtTheSource(t *testing.T) {
 		if strings.HasPrefix(step, "bringing the standby") && !written {
 			written = true
 			source.write("orders", "super")
-			if len(source.copyAll().Access.ACLs) != 1 {
+			if len(source.copyAll().Access.ACLs) != 2 {
 				t.Error("the point lacks the denial")
 			}
 		}
-	}, deny)
+	})
 	check(t, err)
-	wantSentence(t, report.Notes, "The source denies writes")
+	wantSentence(t, report.Notes, "The source has ACLs that deny writes")
 	target.wantRecords("orders", "0:a 1:b 2:super")
-	if denials(source) != 1 || denials(target) != 0 {
+	if denials(source) != 2 || denials(target) != 0 {
 		t.Errorf("the source has %d denials, and the standby %d", denials(source), denials(target))
 	}
 	startPlainSite(t, withACLs()...).restore(source, "", 0, "ACLs that deny WRITE to all users")
@@ -206,7 +215,7 @@ func TestAnInterruptedPlannedPromotionTakesWhatTheSourceHasAcceptedSince(t *test
 	source.write("orders", "c")
 	source.commit("billing", "orders", 3)
 	source.copyAll()
-	target.promote(source, "--execute --source "+source.node.Addr(), 0, "Nothing is lost")
+	target.promote(source, "--execute "+source.asSource(), 0, sameAtSource)
 	target.wantRecords("orders", "0:a 1:b 2:c")
 	target.wantOffset("billing", "orders", 3)
 }
@@ -219,7 +228,7 @@ func TestNothingFollowsIntoAPromotedTopic(t *testing.T) {
 	source.commit("billing", "rest", 1)
 	follower := target.keepFollowing(source)
 	awaitPoint(t, follower, source.copyAll())
-	target.promote(source, "--topic orders --execute --source "+source.node.Addr(), 0, "also read topics that are not promoted: billing", "Nothing is lost")
+	target.promote(source, "--topic orders --execute "+source.asSource(), 0, "also read topics that are not promoted: billing", sameAtSource)
 	target.write("orders", "new")
 	source.write("orders", "stray")
 	source.write("rest", "b")
@@ -232,8 +241,8 @@ func TestNothingFollowsIntoAPromotedTopic(t *testing.T) {
 	if status := follower.Status(); status.Topics != 1 || status.PromotedTopics != 1 || len(status.Failures) > 0 {
 		t.Errorf("the status is %+v", status)
 	}
-	output := target.promote(source, "--execute --source "+source.node.Addr(), 2, "Promoted 1 topic", "and the standby lacks them: orders.")
-	if strings.Contains(output, "Nothing is lost") {
+	output := target.promote(source, "--execute "+source.asSource(), 2, "Promoted 1 topic", "and the standby lacks them: orders.")
+	if strings.Contains(output, sameAtSource) {
 		t.Error(output)
 	}
 	target.wantRecords("rest", "0:a 1:b 2:c")
@@ -245,10 +254,13 @@ func TestNothingFollowsIntoAPromotedTopic(t *testing.T) {
 func TestAPromotionNeedsToBeToldWhetherTheSourceIsLost(t *testing.T) {
 	t.Parallel()
 	for line, want := range map[string]string{
-		"":                                  "or --source-lost after a disaster",
-		"--source a:1 --offset-margin auto": "offset-margin",
-		"--source-lost --deny-writes":       "need --source",
-		"--source-lost --timeout soon":      "--timeout must be a duration",
+		"":                                            "or --source-lost after a disaster",
+		"--source a:1 --offset-margin auto":           "offset-margin",
+		"--source-lost --deny-writes":                 "needs --source",
+		"--source-lost --writers-stopped":             "needs --source",
+		"--source a:1 --idle-time 1s":                 "at least 3s",
+		"--source a:1 --deny-writes --no-deny-writes": "no-deny-writes",
+		"--source-lost --timeout soon":                "--timeout must be a duration",
 	} {
 		_, stderr, exit := tooltest.CallLine(Run, strings.TrimSpace("promote --bootstrap-server unused:1 --from file:///unused "+line))
 		if exit == 0 || !strings.Contains(stderr, want) {
@@ -270,7 +282,7 @@ func TestOnlyAPromotionAfterADisasterSkipsOffsetsAndSchemaIDs(t *testing.T) {
 		options string
 		end     int64
 		nextID  int
-	}{{options: "--source " + source.node.Addr(), end: 1, nextID: 2}, {options: "--source-lost --offset-margin 500", end: 501, nextID: 1002}} {
+	}{{options: source.asSource(), end: 1, nextID: 2}, {options: "--source-lost --offset-margin 500", end: 501, nextID: 1002}} {
 		target := startPlainSite(t)
 		target.follow(source)
 		target.promote(source, c.options+" --execute", 0)
@@ -291,11 +303,13 @@ func TestAPlannedPromotionRemovesOnlyStoppedMembersForGood(t *testing.T) {
 		member := must(source.NewConsumer(properties))
 		check(t, member.Subscribe([]string{"orders"}, client.RebalanceListener{}))
 		testwait.Until(t, "the member", func() bool { return len(slices.Collect(must(member.Poll(testwait.Context(t))).All())) > 0 })
+		check(t, member.CommitSync(t.Context(), client.Offsets{{Topic: "orders"}: client.At(2)}))
 		return member
 	}
 	// A static member does not leave when it is closed, and this one's session outlasts the test.
 	check(t, join(client.Properties{"group.id": "billing", "group.instance.id": "one", "session.timeout.ms": "1800000"}).Close())
 	running := join(client.Properties{"group.id": "audit"})
+	source.copyAll()
 	polling, stopPolling := context.WithCancel(t.Context())
 	var polls sync.WaitGroup
 	polls.Go(func() {
@@ -318,14 +332,14 @@ func TestAPlannedPromotionRemovesOnlyStoppedMembersForGood(t *testing.T) {
 	stopPolling()
 	polls.Wait()
 	check(t, err)
-	wantSentence(t, report.Notes, "Nothing is lost")
+	wantSentence(t, report.Notes, sameAtSource)
 }
 
 func TestAPromotionWithoutOffsetsDoesNotClaimThem(t *testing.T) {
 	t.Parallel()
 	source, target := startFollowedPair(t)
-	output := target.promote(source, "--skip-offsets --execute --source "+source.node.Addr(), 0, "The groups got no offsets")
-	if strings.Contains(output, "Nothing is lost") {
+	output := target.promote(source, "--skip-offsets --execute "+source.asSource(), 0, "The groups got no offsets")
+	if strings.Contains(output, sameAtSource) {
 		t.Error(output)
 	}
 }
@@ -397,7 +411,7 @@ func TestThePromotionOfTheRestReportsClientsThatWereForgottenAtTheSource(t *test
 		source.write(name, "forgotten")
 	}
 	source.copyAll()
-	planned := "--source " + source.node.Addr()
+	planned := source.asSource()
 	target.promote(source, planned+chosen, 2, "It is not repeated", "lacks them: cleaned, recreated.")
 	target.promote(source, planned+" --execute", 2, "lacks them: cleaned, recreated.", "lacks them: accident.", "repeat that on the standby: billing.")
 }
@@ -446,7 +460,7 @@ func TestAPlannedPromotionKeepsOrReportsTheAcknowledgementsOfShareGroups(t *test
 	})
 	source.copyAll()
 	target.follow(source)
-	target.promote(source, "--execute --source "+source.node.Addr(), 2, "get them again: stuck.")
+	target.promote(source, "--execute "+source.asSource(), 2, "get them again: stuck.")
 	target.wantStarts("drained", "jobs-0:3")
 	target.wantStarts("stuck", "jobs-0:0")
 }
