@@ -148,6 +148,7 @@ func (m *Manager) applyChanges(d *image.Delta) {
 		}
 	}
 	m.createAll(slices.DeleteFunc(made, func(r newReplica) bool { return r.part.isRefused() }), d.New)
+	m.closeToReaders(d, defaults)
 	m.inParallel(len(changed), func(i int) { changed[i].part.follow(changed[i].to) })
 	for _, r := range d.Configs {
 		if r.Type == image.TopicResource && m.hosts(r.Name) {

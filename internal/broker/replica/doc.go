@@ -135,6 +135,7 @@
 //	produce_refusals.go    refused batches, which later ones must not overtake
 //	produce_remote.go      retries of batches that are only in remote storage
 //	produce_wait.go        answers that wait
+//	readable.go            which held topics serve consumers
 //	import.go              topics that are being restored, and batches that keep their offsets
 //	import_end.go          where the imported records end, and where new ones begin
 //	reset.go               emptying a partition of a followed topic

@@ -50,6 +50,7 @@ func (m *Manager) facts(p *Partition) why.Facts {
 	f.RestoreInProgress = r.restoreInProgress()
 	if r.settings.topic.Followed() {
 		f.Follows = r.settings.topic.RestoreFollows
+		f.Readable = !r.closedToReaders()
 	}
 	t := &r.settings.topic
 	f.Delete, f.Compact, f.RetentionMs, f.RetentionBytes, f.SegmentBytes = t.Delete, t.Compact, t.RetentionMs, t.RetentionBytes, int64(t.SegmentBytes)

@@ -14,7 +14,7 @@ import (
 
 var (
 	textRestoreInProgress   = "The topic is being restored, and serves clients when the restore has removed " + kafka.RestoreInProgressKey + "."
-	textFollowed            = "The topic belongs to a standby, and serves clients after barnabas cluster promote."
+	textFollowed            = "The topic belongs to a standby, and takes writes after barnabas cluster promote."
 	textNoRestoreInProgress = "Only a topic that has had " + kafka.RestoreInProgressKey + "=true since its creation takes imports."
 )
 

@@ -14,7 +14,8 @@ func isFirstEpochKey(key string) bool { return strings.HasPrefix(key, kafka.Rest
 func isReset(op ConfigOp) bool { return isFirstEpochKey(op.Name) }
 
 // resetPartitions decides on a change that sets kafka.RestoreFirstEpochKey for partitions of a followed topic.
-// Each partition begins that leader epoch in the same batch, so no broker knows the epoch without the key.
+// Each partition begins that leader epoch in the same batch, so no broker knows the epoch without the key. The batch
+// also deletes kafka.RestoreReadableKey, so no consumer sees the empty log, whatever becomes of the client.
 //
 // The value must be the next epoch. A request that was delayed or repeated therefore cannot discard the records
 // that were imported after its first copy.
@@ -27,6 +28,9 @@ func (a *active) resetPartitions(change *ConfigChange, existing map[string]strin
 	}
 	topic := a.image.Topics.ByName(change.Name)
 	var records []metarec.Message
+	if _, readable := existing[kafka.RestoreReadableKey]; readable {
+		records = append(records, &metarec.ConfigRecord{ResourceType: int8(image.TopicResource), ResourceName: topic.Name, Name: kafka.RestoreReadableKey})
+	}
 	named := map[string]bool{}
 	for _, op := range change.Ops {
 		number, ok := resetPartitionOf(op)

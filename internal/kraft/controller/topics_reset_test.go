@@ -26,7 +26,7 @@ func TestFirstEpochChangesOnlyWithTheLeaderEpoch(t *testing.T) {
 		p.LeaderEpoch = 4
 		cl.bootstrap = append(cl.bootstrap, p)
 	}
-	for _, key := range []string{kafka.RestoreInProgressKey, kafka.RestoreFollowsKey} {
+	for _, key := range []string{kafka.RestoreInProgressKey, kafka.RestoreFollowsKey, kafka.RestoreReadableKey} {
 		cl.bootstrap = append(cl.bootstrap, &metarec.ConfigRecord{ResourceType: int8(topic.Type), ResourceName: topic.Name, Name: key, Value: new("true")})
 	}
 	cl.lead()
@@ -54,6 +54,9 @@ func TestFirstEpochChangesOnlyWithTheLeaderEpoch(t *testing.T) {
 		code := alterOne(cl, step.change)[0].Code
 		first, _ := cl.image().Configs.Value(topic, key)
 		epochs := fmt.Sprint(cl.image().Topics.Partition(id("t"), 0).LeaderEpoch, cl.image().Topics.Partition(id("t"), 1).LeaderEpoch)
+		if _, readable := cl.image().Configs.Value(topic, kafka.RestoreReadableKey); readable {
+			t.Errorf("%s: the topic is still readable", step.name)
+		}
 		if code != step.want || first != "5" || epochs != "4 5" {
 			t.Errorf("%s: %s, the first epoch is %q, and the leader epochs are %s", step.name, code, first, epochs)
 		}

@@ -21,7 +21,7 @@ func (srv *Server) readForConsumer(f *Fetch, e *readEntry, limit int) (done bool
 		access = LeaderOrFollower
 	}
 	r := e.slot.Value.partition.Role(access, e.slot.CurrentLeaderEpoch)
-	if r.RestoreInProgress && r.Refusal == kafka.ErrNone && f.replica != DebugReplica {
+	if r.ClosedToReaders && r.Refusal == kafka.ErrNone && f.replica != DebugReplica {
 		// Every client retries this error, and some do so at once. It can last for hours, so the fetch waits.
 		return e.refuse(kafka.ErrNotLeaderOrFollower)
 	}

@@ -73,8 +73,8 @@ type Role struct {
 	Gone kafka.ErrorCode
 	// Restoring says that the leader of a blank tiered log does not know yet what remote storage has.
 	Restoring bool
-	// RestoreInProgress says that the topic is being restored. It serves replicas and their comparisons, but no consumer.
-	RestoreInProgress bool
+	// ClosedToReaders says that the topic is being loaded from a backup. It serves replicas and their comparisons, but no consumer.
+	ClosedToReaders bool
 	// ImportEnd applies to consumers, and is zero unless the topic was restored.
 	ImportEnd offsetgap.End
 	// Throttled is set, for Replication only, if leader.replication.throttled.replicas names the replica.

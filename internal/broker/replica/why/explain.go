@@ -45,8 +45,12 @@ func Explain(f *Facts, now kafka.TimestampMs) []Reason {
 		x.add("failure", 0, "the retention check at %s failed: %s", when(f.FailureAt), f.Failure)
 	}
 	if f.Follows != "" {
-		x.add("held", 0, "the topic belongs to a standby (%s=%s) and has reached offset %d: until barnabas cluster promote, clients are refused, "+
-			"nothing is uploaded, and the log start follows that of the source instead of the topic's retention", kafka.RestoreFollowsKey, f.Follows, f.HighWatermark)
+		readers := "Reads are refused too, because its follower has not set " + kafka.RestoreReadableKey
+		if f.Readable {
+			readers = "Clients can read it"
+		}
+		x.add("held", 0, "the topic belongs to a standby (%s=%s) and has reached offset %d: until barnabas cluster promote, writes are refused, "+
+			"nothing is uploaded, and the log start follows that of the source instead of the topic's retention. %s", kafka.RestoreFollowsKey, f.Follows, f.HighWatermark, readers)
 		x.logStart()
 		x.compaction()
 	} else if f.RestoreInProgress {

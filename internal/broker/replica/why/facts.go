@@ -14,6 +14,8 @@ type Facts struct {
 	RestoreInProgress bool `json:"held,omitempty"`
 	// Follows is the id of the source's topic, if the topic is that of a standby.
 	Follows string `json:"follows,omitempty"`
+	// Readable says that clients may read such a topic.
+	Readable bool `json:"readable,omitempty"`
 
 	LogStart         kafka.Offset `json:"logStartOffset"`
 	HighWatermark    kafka.Offset `json:"highWatermark"`

@@ -1,0 +1,32 @@
+package replica
+
+import (
+	"barnabas/internal/kraft/metadata/image"
+	"barnabas/internal/protocol/kafka"
+)
+
+// Clients may read a followed topic while it has kafka.RestoreReadableKey. Any other held topic responds to Fetch,
+// ListOffsets and OffsetForLeaderEpoch with retriable errors, because its log is incomplete: a program that loads it
+// up to its end would take a part for the whole, and a consumer whose position is above the end would be reset.
+//
+// The controller deletes the key in the batch that resets a partition. So a consumer keeps its position through a
+// reload, as long as no replica has its new role together with its earlier settings.
+
+// closedToReaders reports whether consumers are refused because the topic is held.
+func (r *role) closedToReaders() bool { return r.settings.topic.ClosedToReaders() }
+
+// closeToReaders gives their new settings to the hosted topics that a delta leaves closed to readers. It must come
+// before the delta's roles, whereas all other settings come after them.
+func (m *Manager) closeToReaders(d *image.Delta, defaults *settings) {
+	for _, r := range d.Configs {
+		if r.Type != image.TopicResource || !m.hosts(r.Name) {
+			continue
+		}
+		if _, held := d.New.Configs.Value(r, kafka.RestoreInProgressKey); !held {
+			continue
+		}
+		if s := m.settingsFor(m.config(), d.New, r.Name, defaults); s.topic.ClosedToReaders() {
+			m.reconfigure(r.Name, s)
+		}
+	}
+}
