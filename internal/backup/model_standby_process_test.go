@@ -42,6 +42,10 @@ func newWriterProcess(t *testing.T, node *kafkatest.Node, store *memstore.Store)
 	admin := must(client.NewAdmin(properties, keepConn, counted))
 	t.Cleanup(func() { check(t, admin.Close()) })
 	p.cluster = inspect.NewCluster(admin, conn, properties)
+	newAdmin := p.cluster.NewAdmin
+	p.cluster.NewAdmin = func(own client.Properties, more ...client.Option) (*client.Admin, error) {
+		return newAdmin(own, append(more, counted)...)
+	}
 	newConsumer := p.cluster.NewConsumer
 	newProducer := p.cluster.NewProducer
 	p.cluster.NewConsumer = func(own client.Properties, more ...client.Option) (*client.Consumer, error) {

@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"errors"
 
 	"barnabas/client"
 	"barnabas/internal/backup/importer"
@@ -72,11 +73,16 @@ func (i Import) appendTo(ctx context.Context, target *importer.Importer) error {
 	return nil
 }
 
-// LogStarts deletes the records below some offsets. It sends no request if there are none.
-func LogStarts(ctx context.Context, admin *client.Admin, starts map[client.TopicPartition]int64) error {
+// LogStarts deletes the records below some offsets. It sends no request if there are none. The requests have the
+// client id of imports, because brokers let no other client delete from a followed topic.
+func LogStarts(ctx context.Context, cluster *inspect.Cluster, starts map[client.TopicPartition]int64) error {
 	if len(starts) == 0 {
 		return nil
 	}
-	_, err := admin.DeleteRecords(ctx, starts)
-	return err
+	admin, err := cluster.NewAdmin(client.Properties{"client.id": importer.ClientID})
+	if err != nil {
+		return err
+	}
+	_, err = admin.DeleteRecords(ctx, starts)
+	return errors.Join(err, admin.Close())
 }

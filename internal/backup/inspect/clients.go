@@ -24,6 +24,9 @@ func NewCluster(admin *client.Admin, conn *adminconn.Conn, shared client.Propert
 		Admin:      admin,
 		Conn:       conn,
 		Properties: merged,
+		NewAdmin: func(own client.Properties, more ...client.Option) (*client.Admin, error) {
+			return client.NewAdmin(merged(own), append(more, discardLogs)...)
+		},
 		NewConsumer: func(own client.Properties, more ...client.Option) (*client.Consumer, error) {
 			return client.NewConsumer(merged(own), append(more, discardLogs)...)
 		},

@@ -20,7 +20,8 @@ import (
 type Cluster struct {
 	Admin *client.Admin
 	Conn  *adminconn.Conn
-	// NewConsumer and NewProducer open a client with the user's properties and the given ones.
+	// NewAdmin, NewConsumer and NewProducer open a client with the user's properties and the given ones.
+	NewAdmin    func(client.Properties, ...client.Option) (*client.Admin, error)
 	NewConsumer func(client.Properties, ...client.Option) (*client.Consumer, error)
 	NewProducer func(client.Properties, ...client.Option) (*client.Producer, error)
 	// ResetEpochs belongs to package importer. It has a leader epoch after the last reset of a partition.

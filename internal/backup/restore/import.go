@@ -128,7 +128,7 @@ func (e *execution) restoreLogStarts(ctx context.Context, topics []*Topic) error
 			}
 		}
 	}
-	if err := apply.LogStarts(ctx, e.options.Cluster.Admin, starts); err != nil {
+	if err := apply.LogStarts(ctx, e.options.Cluster, starts); err != nil {
 		return fmt.Errorf("set the log starts: %w", err)
 	}
 	return nil

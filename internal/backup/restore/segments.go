@@ -202,5 +202,5 @@ func (e *execution) checkExtents(ctx context.Context, t *Topic) error {
 			starts[p] = int64(extent.LogStart)
 		}
 	}
-	return apply.LogStarts(ctx, e.options.Cluster.Admin, starts)
+	return apply.LogStarts(ctx, e.options.Cluster, starts)
 }

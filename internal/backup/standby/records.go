@@ -210,7 +210,7 @@ func (r *round) raiseLogStarts(ctx context.Context) error {
 		return err
 	}
 	probe.Close()
-	if err := apply.LogStarts(ctx, r.cluster.Admin, starts); err != nil {
+	if err := apply.LogStarts(ctx, r.cluster, starts); err != nil {
 		return fmt.Errorf("raise the log starts: %w", err)
 	}
 	for _, p := range raised {

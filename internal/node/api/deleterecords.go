@@ -29,7 +29,7 @@ func (b *Broker) deleteRecords(c *call) {
 				a.set(tp, kafka.NoOffset, code)
 				continue
 			}
-			if b.protectsRemoteMetadata(tp) {
+			if b.protectsRemoteMetadata(tp) || protectsFollowedTopic(c, b.Image(), tp.Topic) {
 				a.set(tp, kafka.NoOffset, kafka.ErrPolicyViolation)
 				continue
 			}
@@ -63,6 +63,19 @@ func refuseDeletion(img *image.Image, may bool, tp kafka.TopicPartition) kafka.E
 		return kafka.ErrInvalidTopicException
 	}
 	return kafka.ErrNone
+}
+
+// protectsFollowedTopic reports whether a request would delete from a standby's topic, and is not that of its follower
+// or promotion. An application that deletes what it has read has that permission on the standby too, but the records
+// would be missing after a promotion.
+func protectsFollowedTopic(c *call, img *image.Image, topic string) bool {
+	resource := image.ConfigResource{Type: image.TopicResource, Name: topic}
+	_, held := img.Configs.Value(resource, kafka.RestoreInProgressKey)
+	follows, _ := img.Configs.Value(resource, kafka.RestoreFollowsKey)
+	if !held || follows == "" {
+		return false
+	}
+	return c.Header.ClientID != kafka.ImportClientID || !c.mayCluster(kmsg.ACLOperationAlter)
 }
 
 // protectsRemoteMetadata reports whether a partition has the metadata of a tiered topic's segments.
