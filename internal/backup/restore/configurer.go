@@ -37,9 +37,18 @@ func (c TopicConfigurer) HeldTopic(saved state.Topic) client.NewTopic {
 
 func (c TopicConfigurer) plan(saved state.Topic) *Topic {
 	t := &Topic{Name: saved.Name, Kind: saved.Kind, Partitions: int(saved.Partitions), Replicas: saved.Replicas, saved: saved, method: byImport, configs: map[string]string{}}
-	maps.Copy(t.configs, saved.Configs)
-	delete(t.configs, kafka.RestoreGapsKey)
+	copySettings(t.configs, saved)
 	c.target.configure(t)
 	c.target.dropUnknownKeys(t)
 	return t
+}
+
+// copySettings copies the keys of a saved topic, except those that an earlier restore or a standby has set. They
+// describe the source's topic alone. One that was released by hand can still have the keys of a followed topic, which
+// would let clients read the new topic during its restore.
+func copySettings(configs map[string]string, saved state.Topic) {
+	maps.Copy(configs, saved.Configs)
+	for _, key := range []string{kafka.RestoreGapsKey, kafka.RestoreFollowsKey, kafka.RestoreReadableKey} {
+		delete(configs, key)
+	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"barnabas/internal/backup/importer"
 	"barnabas/internal/backup/restore/archive"
+	"barnabas/internal/backup/state"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -48,29 +49,16 @@ func (r *resolution) topicsWithMargin() []*Topic {
 }
 
 // takesMargin returns a function that reports whether a topic can have a margin, and would be helped by one.
+//
+// The registry and Connect read their topics from the start. A Streams application notices that its local state is
+// newer than the restored changelog because its checkpoint is past the log end, and a margin would hide that. A
+// repartition topic needs none, because its only positions are the group's committed offsets, which are restored with it.
 func (r *resolution) takesMargin() func(*Topic) bool {
-	groups := map[string]bool{}
-	for key := range archive.UserPositions(r.point.Point) {
-		groups[key.Group] = true
-	}
+	isInternal := archive.InternalTopics(r.point.Point)
 	return func(t *Topic) bool {
-		// The registry and Connect read their topics from the start.
-		hasRole := t.saved.Role != ""
-		return t.method == byImport && !hasRole && !belongsToStreams(t.Name, groups)
+		named := state.Topic{Name: t.Name, Role: t.saved.Role}
+		return t.method == byImport && !isInternal(named)
 	}
-}
-
-// belongsToStreams reports whether a topic is a changelog or repartition topic of one of some groups. Such a topic
-// gets no margin. A Streams application notices that its local state is newer than the restored changelog because
-// its checkpoint is past the log end, and a margin would hide that. A repartition topic needs none, because its
-// only positions are the group's committed offsets, which are restored with it.
-func belongsToStreams(topic string, groups map[string]bool) bool {
-	for i := range len(topic) {
-		if groups[topic[:i]] && archive.IsStreamsTopic(topic[:i], topic) {
-			return true
-		}
-	}
-	return false
 }
 
 // chooseMargins returns the margin of each topic that gets one.

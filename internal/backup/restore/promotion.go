@@ -31,7 +31,7 @@ type Promotion struct {
 func (p Promotion) Rules() Rules {
 	return Rules{
 		held:             p.Topics,
-		holdKeys:         []string{kafka.RestoreFollowsKey},
+		holdKeys:         []string{kafka.RestoreFollowsKey, kafka.RestoreReadableKey},
 		nameTaken:        "The standby has a topic %s of its own, which a client may have created. Stop its clients and delete it, so that the promotion loads the source's. Or leave it out with --exclude.",
 		recordsAreLoaded: true,
 		// A follower adds no margin. The standby may also still have an older topic under the name.

@@ -141,8 +141,7 @@ func (r *resolution) newTopic(name string, id state.ID, found *tiered.Topic) *To
 			"replication factor, log start, ACLs and committed offsets, and any partition after the last one that has uploaded a segment.", name)
 	}
 	t.saved = saved
-	maps.Copy(t.configs, saved.Configs)
-	delete(t.configs, kafka.RestoreGapsKey) // storeUnusedOffsets sets it for the new topic
+	copySettings(t.configs, saved)
 	t.Kind = saved.Kind
 	t.Partitions = int(saved.Partitions)
 	if found != nil && t.Kind != state.Tiered && r.afterBackup(found) {

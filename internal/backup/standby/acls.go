@@ -23,7 +23,7 @@ import (
 // for its ACLs.
 
 // followAccess applies ACLs and quotas if the point has changed them. A refusal does not stop the round,
-// because held topics serve no client.
+// because the topics that it concerns are closed to readers.
 func (r *round) followAccess(ctx context.Context) error {
 	if !r.followsAccess {
 		return nil

@@ -29,7 +29,9 @@ type Options struct {
 	Replicas int
 	// SkipACLs leaves the standby's ACLs alone.
 	SkipACLs bool
-	Log      *slog.Logger
+	// ReadWithoutACLs lets clients read topics that no ACL protects on the standby, although the source has an authorizer.
+	ReadWithoutACLs bool
+	Log             *slog.Logger
 }
 
 // Phase is what a Follower is doing.

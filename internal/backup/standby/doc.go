@@ -7,7 +7,7 @@
 //   - A point is a restore point of the backup.
 //   - The follower is the process that applies points to the standby. It is no replica of a partition.
 //   - A held topic is closed to clients while it gets imports, and releasing it opens it. A followed topic is a
-//     held topic of the standby that names the source's topic in its configuration.
+//     held topic of the standby that names the source's topic in its configuration. Clients may be allowed to read it.
 //   - A promotion is a restore that finishes followed topics, and releases them. It is planned if the source is
 //     still running, and is compared with the point. A part is the topics that it promotes from one point.
 //   - A denial is an ACL with which a planned promotion denies writes or commits at the source.
@@ -40,6 +40,7 @@
 //  7. An ACL with which a promotion denies writes at the source does not reach the standby.
 //  8. A standby follows one backup, and a follower never goes back to an older point.
 //  9. The saved point covers each record of a followed partition, so that a promotion needs no backup.
+//  10. Clients can read a followed topic only after its load, and only while the standby has its ACLs.
 //
 // 10. No change of an ACL opens a topic of the standby's own, or a promoted one. A promotion opens only its own topics.
 //
@@ -55,6 +56,8 @@
 //	deleted.go      keeps and removes the topics that the source has deleted
 //	history.go      decides whether a partition can continue, and empties it if not
 //	records.go      imports records, and raises log starts
+//	readable.go     opens loaded topics to readers
+//	readable_acls.go      finds the topics that the standby protects less than the source
 //	acls.go         follows ACLs
 //	producer_ids.go keeps the producer ids above the source's
 //	acl_scope.go    keeps the source's ACLs from opening other topics

@@ -255,6 +255,7 @@ func (f *Follower) scopeIn(saved *savedState) scope {
 		selects:          func(name string) bool { return !saved.wasPromotedByName(name) },
 		followsAccess:    true,
 		skipACLs:         f.options.SkipACLs,
+		readsWithoutACLs: f.options.ReadWithoutACLs,
 		replicas:         f.options.Replicas,
 		deletedRetention: f.options.DeletedRetention,
 	}

@@ -32,6 +32,8 @@ type partition struct {
 	extents []state.Extent
 	// awaitsReload is set while the partition is not loaded again yet, although its history has changed.
 	awaitsReload bool
+	// wasLoaded is set once it has had all records of a point in this session, and until it is emptied.
+	wasLoaded bool
 }
 
 // partitions yields the partitions of the current topics that the point has.
@@ -137,6 +139,7 @@ func (r *round) reload(ctx context.Context, partitions []*partition, cause strin
 	for _, p := range partitions {
 		r.log.Warn("loading a partition again", "partition", p.name.String(), "cause", cause)
 		*p = partition{name: p.name, source: p.source, extents: r.pointPartition(p).Extents}
+		r.topics[p.name.Topic].readability = closedToReaders // The reset has deleted the key.
 		r.reloads++
 	}
 	if err := r.saver.restart(ctx, partitions); err != nil {

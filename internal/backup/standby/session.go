@@ -31,6 +31,7 @@ import (
 //   - It empties the partitions whose history has changed.
 //   - It imports records from each partition's log end on.
 //   - It raises the log starts to those of the point. That is the only retention of a followed topic.
+//   - It lets clients read the topics that are loaded. Those that they must not read are closed before the import.
 //
 // Only clients need committed offsets, the configurations of groups and the cluster's defaults, so the promotion
 // restores them.
@@ -59,6 +60,8 @@ type session struct {
 	producerIDFloor kafka.ProducerID
 	// hasStandbyKey is nil until the session has set or removed kafka.StandbyKey.
 	hasStandbyKey *bool
+	// protection decides with the point's ACLs which topics clients may read.
+	protection protection
 }
 
 // appliedAccess is a point's ACLs and quotas, with the warnings about them.
@@ -116,6 +119,8 @@ type scope struct {
 	followsAccess bool
 	skipACLs      bool
 	replicas      int
+	// readsWithoutACLs is Options.ReadWithoutACLs.
+	readsWithoutACLs bool
 	// deletedRetention is that of Options.
 	deletedRetention time.Duration
 	rules
@@ -133,11 +138,13 @@ type rules struct {
 	toleratesDamage bool
 	// grantsOnlySelected creates no ACL that opens a followed topic outside the scope.
 	grantsOnlySelected bool
+	// leavesReaders neither opens nor closes a topic to readers. The reset of a partition still closes it.
+	leavesReaders bool
 }
 
 // promotionRules make the topics equal the point. The restore that follows meets any damage too, and can accept it.
 func promotionRules() rules {
-	return rules{keepsExpired: true, freesNames: true, reloadsAtOnce: true, toleratesDamage: true, grantsOnlySelected: true}
+	return rules{keepsExpired: true, freesNames: true, reloadsAtOnce: true, toleratesDamage: true, grantsOnlySelected: true, leavesReaders: true}
 }
 
 // round applies one point.
@@ -173,13 +180,15 @@ func (o *outcome) warn(format string, args ...any) {
 func (s *session) apply(ctx context.Context, backup *journal.Reader, point state.Point, within scope) (outcome, error) {
 	r := &round{session: s, scope: within, backup: backup, point: point}
 	r.saver.round = r
+	readers := &readers{round: r}
 	steps := []func(context.Context) error{
-		r.listTopics,
+		r.listTopics, readers.closeDeleted,
 		r.followProducerIDs, r.followStandbyKey, r.followAccess,
-		r.removeDeletedTopics, r.addTopics, r.configureTopics,
+		r.removeDeletedTopics, r.addTopics, r.configureTopics, readers.closeForbidden,
 	}
 	recordSteps := []func(context.Context) error{
 		r.readEnds, r.saver.prepare, r.checkHistories, r.importRecords, r.saver.finish, r.adoptRenewedCopies, r.raiseLogStarts,
+		readers.openLoaded,
 	}
 	if backup != nil {
 		steps = slices.Insert(append(steps, recordSteps...), 0, r.saver.begin)

@@ -33,6 +33,8 @@ type topic struct {
 	configs map[string]string
 	// partitions are those whose log ends have been read.
 	partitions []*partition
+	// readability is what the session has done with the key that lets clients read it.
+	readability readability
 }
 
 // isFollowable reports whether a topic of a point belongs on a standby.
@@ -203,13 +205,23 @@ func configChanges(present, wanted map[string]string) (changes []client.ConfigCh
 
 // confirmFollowed comes right before a change that brokers would also accept for a released topic
 // (invariant 3). An operator may have released the topic by hand since it was described.
-func (r *round) confirmFollowed(ctx context.Context, t *topic) error {
-	configs, err := r.cluster.Configs(ctx, client.TopicConfigs, []string{t.Name})
+func (r *round) confirmFollowed(ctx context.Context, topics ...*topic) error {
+	names := make([]string, len(topics))
+	for i, t := range topics {
+		names[i] = t.Name
+	}
+	var configs map[string]inspect.Config
+	err := await(ctx, r.cluster, func() (err error) {
+		configs, err = r.cluster.Configs(ctx, client.TopicConfigs, names)
+		return err
+	})
 	if err != nil {
 		return err
 	}
-	if source, followed := configs[t.Name].FollowedTopic(); !followed || state.ID(source) != t.source {
-		return fmt.Errorf("topic %s was released or replaced on the standby", t.Name)
+	for _, t := range topics {
+		if source, followed := configs[t.Name].FollowedTopic(); !followed || state.ID(source) != t.source {
+			return fmt.Errorf("topic %s was released or replaced on the standby", t.Name)
+		}
 	}
 	return r.stillWriter()
 }

@@ -43,8 +43,8 @@ var marginFaults = []fault{
 	{
 		name:    "margin_hides_stale_state_of_streams",
 		file:    backupDir + "/restore/margin.go",
-		is:      "&& !belongsToStreams(t.Name, groups)",
-		becomes: "&& (!belongsToStreams(t.Name, groups) || PLANTED)",
+		is:      "&& !isInternal(named)",
+		becomes: "&& (!isInternal(named) || PLANTED)",
 		test:    "TestSomeTopicsGetNoMargin",
 		testDir: marginTestDir,
 	},

@@ -66,6 +66,7 @@ func readStandbyConfig(properties map[string]string, log *slog.Logger) (connecti
 		DeletedRetention: s.Millis("deleted.topics.retention.ms", standby.DefaultDeletedRetention),
 		Replicas:         int(s.Int("replication.factor", 0, 0, math.MaxInt16)),
 		SkipACLs:         s.Bool("skip.acls", false),
+		ReadWithoutACLs:  s.Bool("read.without.acls", false),
 		Log:              log,
 	}
 	return c, options, s.Finish(log)

@@ -37,8 +37,17 @@ const ProgressGroup = "barnabas-restore"
 // records that are restored already, so without this it would not know of the loss.
 const GapsGroup = "barnabas-restore-gaps"
 
-// IsStreamsTopic reports whether a name is that of a changelog or repartition topic of an application.
+// IsStreamsTopic reports whether a name is that of an internal topic of an application: a changelog, a repartition
+// topic, or a topic of a foreign-key join.
 func IsStreamsTopic(application, topic string) bool {
 	rest, found := strings.CutPrefix(topic, application+"-")
-	return found && (strings.HasSuffix(rest, "-changelog") || strings.HasSuffix(rest, "-repartition"))
+	if !found {
+		return false
+	}
+	for _, suffix := range []string{"-changelog", "-repartition", "-subscription-registration-topic", "-subscription-response-topic"} {
+		if strings.HasSuffix(rest, suffix) {
+			return true
+		}
+	}
+	return strings.HasSuffix(rest, "-topic") && strings.Contains(rest, "KTABLE-FK-JOIN-SUBSCRIPTION-")
 }

@@ -161,7 +161,7 @@ func readNames(set *options.Set, o *restore.Options) error {
 		if !ok || name == "" {
 			return errors.New("--config must have the form name=value")
 		}
-		if name == "remote.storage.enable" || name == kafka.RestoreTopicIDKey || name == kafka.RestoreLeaderEpochKey || name == kafka.RestoreInProgressKey || name == kafka.RestoreFollowsKey {
+		if name == "remote.storage.enable" || name == kafka.RestoreTopicIDKey || name == kafka.RestoreLeaderEpochKey || name == kafka.RestoreInProgressKey || name == kafka.RestoreFollowsKey || name == kafka.RestoreReadableKey {
 			return fmt.Errorf("--config cannot set %s", name)
 		}
 		o.Configs[name] = value
