@@ -1,0 +1,57 @@
+package replica
+
+import (
+	"strings"
+	"testing"
+
+	"barnabas/internal/kraft/metadata/image"
+	"barnabas/internal/kraft/metadata/metarec"
+	"barnabas/internal/protocol/kafka"
+)
+
+const readableTopic = kafka.RestoreReadableKey + "=true"
+
+func readableRecord(value *string) metarec.Message {
+	return &metarec.ConfigRecord{ResourceType: int8(image.TopicResource), ResourceName: "a", Name: kafka.RestoreReadableKey, Value: value}
+}
+
+func TestOnlyAFollowedTopicThatIsMarkedServesConsumers(t *testing.T) {
+	const closed = "a-0 NOT_LEADER_OR_FOLLOWER, OFFSET_NOT_AVAILABLE -1 epoch -1"
+	for _, c := range []struct {
+		settings  []string
+		want, why string
+	}{
+		{[]string{topicInRestore, followedTopic, readableTopic}, "a-0 hw=5 [0..4], NONE 5 epoch 0", "Clients can read it"},
+		{[]string{topicInRestore, followedTopic}, closed, "Reads are refused"},
+		{[]string{topicInRestore, readableTopic}, closed, "clients are refused"},
+	} {
+		n := newNode(t, oneDisk())
+		n.create("a", 1, c.settings...)
+		n.start()
+		expect(t, "import", startImport(n.m, importedAt(0, 4, 1)).outcome(t), "NONE 0")
+		expect(t, "reads", n.fetch(fetchOptions{epoch: -1}, a0(0)).show()+", "+n.listOffset("a", kafka.TimestampLatest), c.want)
+		expect(t, "produce", n.produce(AcksAll, put{topic: "a", records: keyed("k")}).outcome(t), "NOT_LEADER_OR_FOLLOWER -1")
+		expect(t, c.why, strings.Contains(n.m.Why("a")[0].Reasons[0].Text, c.why), true)
+		n.close()
+	}
+}
+
+// The reset runs in the background, so it could end before the settings that come after the roles are applied.
+func TestATopicIsClosedBeforeItsPartitionIsReset(t *testing.T) {
+	n := newNode(t, oneDisk())
+	n.create("a", 1, topicInRestore, followedTopic, readableTopic)
+	n.start()
+	defer n.close()
+	p := n.m.Partition("a", 0)
+	earlier := p.role.Load().settings
+	builder := image.NewBuilder(n.img)
+	for _, r := range append(resetRecords(n.img), readableRecord(nil)) {
+		if err := builder.Replay(r); err != nil {
+			t.Fatal(err)
+		}
+	}
+	_, delta := builder.Build(image.Position{Offset: n.img.Position.Offset + 1})
+	n.m.closeToReaders(delta, earlier)
+	r := p.role.Load()
+	expect(t, "closed in the earlier epoch", r.closedToReaders() && r.leaderEpoch == 0, true)
+}
