@@ -76,7 +76,7 @@ func (p *Partition) listOffset(q offsetQuery, search *OffsetSearch, out *kmsg.Li
 	if code != kafka.ErrNone {
 		return code, false
 	}
-	if r.closedToReaders() && !q.whole {
+	if !q.whole && r.withholdsOffsets(p.id.Topic) {
 		// A program that loads a topic up to its end would take a part of it for the whole.
 		return kafka.ErrOffsetNotAvailable, false
 	}

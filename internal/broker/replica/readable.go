@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"strings"
+
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
 )
@@ -29,4 +31,18 @@ func (m *Manager) closeToReaders(d *image.Delta, defaults *settings) {
 			m.reconfigure(r.Name, s)
 		}
 	}
+}
+
+// withholdsOffsets reports whether a client's ListOffsets is refused because the topic is held.
+//
+// A repartition topic of a standby is closed, but lists its offsets. Its application's group has positions in it, and
+// a tool that shows the group's lag would otherwise fail for all topics. No program loads such a topic up to its end.
+func (r *role) withholdsOffsets(topic string) bool {
+	return r.closedToReaders() && (!r.settings.topic.Followed() || !isRepartitionTopic(topic))
+}
+
+// isRepartitionTopic reports whether Kafka Streams would give that name to a topic between two sub-topologies.
+func isRepartitionTopic(name string) bool {
+	isOfForeignKeyJoin := strings.Contains(name, "-subscription-") || strings.Contains(name, "-SUBSCRIPTION-")
+	return strings.HasSuffix(name, "-repartition") || (isOfForeignKeyJoin && strings.HasSuffix(name, "-topic"))
 }

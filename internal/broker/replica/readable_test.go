@@ -55,3 +55,21 @@ func TestATopicIsClosedBeforeItsPartitionIsReset(t *testing.T) {
 	r := p.role.Load()
 	expect(t, "closed in the earlier epoch", r.closedToReaders() && r.leaderEpoch == 0, true)
 }
+
+func TestAClosedRepartitionTopicOfAStandbyListsItsOffsets(t *testing.T) {
+	n := newNode(t, oneDisk())
+	wanted := map[string]bool{
+		"app-words-repartition": true, "app-join-subscription-response-topic": true, "app-KTABLE-FK-JOIN-SUBSCRIPTION-RESPONSE-0000000014-topic": true,
+		"app-fk-subscription-store-changelog": false, "my-topic": false,
+	}
+	for name := range wanted {
+		n.create(name, 1, topicInRestore, followedTopic)
+	}
+	n.create("restored-repartition", 1, topicInRestore)
+	wanted["restored-repartition"] = false
+	n.start()
+	defer n.close()
+	for name, lists := range wanted {
+		expect(t, name, n.listOffset(name, kafka.TimestampLatest) == "NONE 0 epoch 0", lists)
+	}
+}
