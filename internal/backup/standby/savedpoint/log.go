@@ -228,7 +228,7 @@ func (l *Log) save(ctx context.Context, next contents) error {
 	if !full || first == 0 {
 		return nil
 	}
-	if err := apply.LogStarts(ctx, l.cluster.Admin, map[client.TopicPartition]int64{{Topic: kafka.StandbyPointsTopic}: first}); err != nil { // invariant 4
+	if err := apply.LogStarts(ctx, l.cluster, map[client.TopicPartition]int64{{Topic: kafka.StandbyPointsTopic}: first}); err != nil { // invariant 4
 		return fmt.Errorf("delete the old records of topic %s: %w", kafka.StandbyPointsTopic, err)
 	}
 	return nil
