@@ -99,7 +99,7 @@ func (x *readers) openLoaded(ctx context.Context) error {
 
 // hasAllOf reports whether the partition has all that a follower can import of the source's log at a point.
 func (p *partition) hasAllOf(saved state.Partition) bool {
-	reachedEnd := max(p.next, saved.Start) >= finishedEnd(saved)
+	reachedEnd := max(p.next, saved.Start) >= saved.FinishedEnd()
 	return reachedEnd && saved.Missing() == 0 && !p.awaitsReload
 }
 

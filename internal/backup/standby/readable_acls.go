@@ -12,13 +12,12 @@ import (
 	"barnabas/client"
 	"barnabas/internal/backup/apply"
 	"barnabas/internal/backup/inspect"
-	"barnabas/internal/backup/state"
 	"barnabas/internal/base/sorting"
 )
 
 // If the source has an authorizer, a topic is readable only while the standby protects it too. That is judged by the
 // ACLs that the standby has, and not by whether this round has applied any: the standby may have refused one, and
-// after the first promotion of a topic the follower changes none.
+// after the first promotion of a topic the follower changes only some.
 
 // protectionMaxAge is how long a follower relies on what it has read about the standby's ACLs, which an operator can change.
 const protectionMaxAge = 30 * time.Second
@@ -26,8 +25,8 @@ const protectionMaxAge = 30 * time.Second
 // protection is what a session has read about the standby's access control.
 type protection struct {
 	readAt time.Time
-	// forACLs are the ACLs of the point at that time.
-	forACLs []state.ACL
+	// after is what the session had applied at that time.
+	after *appliedAccess
 	// denied is set if the follower may not list the ACLs.
 	denied          bool
 	hasAuthorizer   bool
@@ -35,8 +34,8 @@ type protection struct {
 	acls            []client.ACL
 }
 
-func readProtection(ctx context.Context, cluster *inspect.Cluster, point state.Access) (protection, error) {
-	p := protection{readAt: time.Now(), forACLs: point.ACLs}
+func readProtection(ctx context.Context, cluster *inspect.Cluster) (protection, error) {
+	p := protection{readAt: time.Now()}
 	acls, err := cluster.Admin.DescribeACLs(ctx, client.ACLFilter{})
 	switch {
 	case errors.Is(err, kerr.SecurityDisabled):
@@ -98,9 +97,10 @@ func (p protection) compare(r *round) aclComparison {
 	if r.skipACLs || r.point.Access.ACLsUnknown || !p.hasAuthorizer {
 		return c
 	}
-	missing, revoked := r.saved.aclChanges(r.point.Access, p.acls)
-	revoked = slices.DeleteFunc(revoked, func(acl client.ACL) bool { return !slices.Contains(p.acls, acl) })
-	c.differing = slices.Concat(missing, revoked)
+	plan := r.aclScope().plan(r.point.Access, p.acls)
+	exists := setOfACLs(p.acls)
+	revoked := slices.DeleteFunc(plan.revoked, func(acl client.ACL) bool { return !exists[acl] })
+	c.differing = slices.Concat(plan.missing, revoked, plan.unapplied)
 	return c
 }
 
@@ -109,10 +109,8 @@ func (p *protection) findUnprotected(ctx context.Context, r *round, topics []*to
 	if !r.point.Access.Authorizer || len(topics) == 0 {
 		return nil, nil
 	}
-	if time.Since(p.readAt) > protectionMaxAge || !slices.Equal(p.forACLs, r.point.Access.ACLs) {
-		if err := p.refresh(ctx, r); err != nil {
-			return nil, err
-		}
+	if err := p.refresh(ctx, r); err != nil {
+		return nil, err
 	}
 	comparison := p.compare(r)
 	unprotected := map[*topic]bool{}
@@ -126,24 +124,29 @@ func (p *protection) findUnprotected(ctx context.Context, r *round, topics []*to
 	for _, reason := range sorting.Keys(names) {
 		r.warn("Clients cannot read these topics on the standby: %s. The reason is that %s.", listNames(names[reason]), reason)
 	}
-	if names[aclsDiffer] != nil {
-		p.readAt = time.Time{} // The next round may be able to apply them.
-	}
 	return unprotected, nil
 }
 
-// refresh waits until a broker shows the ACLs that the session has applied. One that is behind would close their topics.
+// refresh reads the standby again if the session has applied ACLs since, or has failed to. It waits a moment for a broker
+// that does not show them yet, because that would close their topics.
 func (p *protection) refresh(ctx context.Context, r *round) error {
-	isApplied := r.followsAccess && r.access != nil
+	isNewlyApplied := r.access != nil && r.access != p.after
+	if r.access != nil && !isNewlyApplied && time.Since(p.readAt) < protectionMaxAge {
+		return nil
+	}
 	deadline := time.Now().Add(aclVisibilityTimeout)
 	return await(ctx, r.cluster, func() (err error) {
-		*p, err = readProtection(ctx, r.cluster, r.point.Access)
-		if err == nil && isApplied && len(p.compare(r).differing) > 0 && time.Now().Before(deadline) {
+		*p, err = readProtection(ctx, r.cluster)
+		if err != nil {
+			return err
+		}
+		p.after = r.access
+		if isNewlyApplied && len(p.compare(r).differing) > 0 && time.Now().Before(deadline) {
 			return errNotVisible
 		}
-		return err
+		return nil
 	})
 }
 
-// aclVisibilityTimeout limits that wait, because an operator may have deleted one of the ACLs.
-const aclVisibilityTimeout = 2 * time.Second
+// aclVisibilityTimeout limits that wait, because some differences last.
+const aclVisibilityTimeout = time.Second

@@ -207,13 +207,16 @@ func TestATopicIsReadableOnlyWithItsACLs(t *testing.T) {
 	p.applyIn(s)
 	p.wantReadable("after a deletion", "orders")
 
-	// The follower changes no ACL after a promotion of some topics.
-	s.saved.promotions[0] = savedPromotion{Parts: []part{{Topics: []string{"other"}}}}
-	grant("secret")
-	wantText(t, "warnings", p.applyIn(s).Warnings, "standby: orders, secret. The reason is that the standby lacks")
-	p.wantReadable("when one ACL is revoked, and one is missing")
+	// After a promotion, the follower changes no ACL that is also about the promoted topic.
+	s.saved.promotions[0] = savedPromotion{Parts: []part{{Topics: []string{"orders-eu"}}}}
+	grant("orders", "secret")
+	denial := allowance("TOPIC", "PREFIXED", "ord")
+	denial.Permission = "DENY"
+	p.source.Other.Access.ACLs = append(p.source.Other.Access.ACLs, state.ACL(denial))
+	wantText(t, "warnings", p.applyIn(s).Warnings, "standby: orders. The reason is that the standby lacks")
+	p.wantReadable("when a denial is missing", "secret")
 
 	p.options.SkipACLs = true
 	p.applyIn(s)
-	p.wantReadable("with skip.acls", "orders")
+	p.wantReadable("with skip.acls", "orders", "secret")
 }
