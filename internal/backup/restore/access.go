@@ -185,17 +185,24 @@ func (r *accessPlanner) warnOfDefaultAccess(acls []client.ACL) {
 }
 
 // warnOfDeniedWrites points out ACLs that were probably meant to stop only the source's producers, as those
-// of "cluster promote --deny-writes" are.
+// of a planned "cluster promote" are. That also denies the use of groups.
 func (r *accessPlanner) warnOfDeniedWrites(acls []client.ACL) {
-	var names []string
+	var names, groups []string
 	for _, acl := range acls {
 		deniesAllUsers := acl.Permission == "DENY" && acl.Principal == "User:*" && acl.Host == "*"
 		if deniesAllUsers && acl.ResourceType == "TOPIC" && acl.Operation == "WRITE" {
 			names = append(names, acl.ResourceName)
 		}
+		if deniesAllUsers && acl.ResourceType == "GROUP" && acl.Operation == "READ" {
+			groups = append(groups, acl.ResourceName)
+		}
+	}
+	if len(groups) > 0 {
+		r.Warn("The backup has ACLs that deny READ on groups to all users, as after a planned barnabas cluster promote, and the target gets them too. "+
+			"Delete them before you start the consumers. Their groups are: %s.", listNames(groups))
 	}
 	if len(names) > 0 {
-		r.Warn("The backup has ACLs that deny WRITE to all users, as after barnabas cluster promote --deny-writes, and the target gets them too. "+
+		r.Warn("The backup has ACLs that deny WRITE to all users, as after a planned barnabas cluster promote, and the target gets them too. "+
 			"Delete them before you start the producers. Their topics are: %s.", listNames(names))
 	}
 }

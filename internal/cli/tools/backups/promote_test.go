@@ -167,7 +167,7 @@ func TestTheDenialOfWritesStaysAtTheSource(t *testing.T) {
 	if denials(source) != 2 || denials(target) != 0 {
 		t.Errorf("the source has %d denials, and the standby %d", denials(source), denials(target))
 	}
-	startPlainSite(t, withACLs()...).restore(source, "", 0, "ACLs that deny WRITE to all users")
+	startPlainSite(t, withACLs()...).restore(source, "", 0, "ACLs that deny WRITE to all users", "ACLs that deny READ on groups")
 }
 
 // interruptAt ends a promotion at the first step with a prefix.
