@@ -56,7 +56,7 @@ func moveFromManaged(d *drill) {
 	d.produce(source, "orders", "third")
 	d.sh(target, copySchemas, "http://localhost:8081", registry.URL)
 	d.must(oldRegistry.Stop())
-	d.find(d.sh(target, d.take("cluster promote")+" --execute", fill...), "Nothing is lost")
+	d.find(d.sh(target, d.take("cluster promote")+" --execute --writers-stopped --idle-time 3s", fill...), sameAtSource)
 
 	d.expectOffset(target, "orders", 1)
 	d.produce(target, "orders", "fourth")

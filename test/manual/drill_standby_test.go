@@ -11,6 +11,9 @@ import (
 // anyPort keeps the services of parallel drills apart.
 const anyPort = " --override listeners=http://127.0.0.1:0"
 
+// sameAtSource is in the result of each planned promotion without a loss.
+const sameAtSource = "the same records and committed offsets as the promoted topics"
+
 // startAuthorizing starts a node with an authorizer, for which the drill is a super user.
 func (d *drill) startAuthorizing() *kit.Node {
 	return d.cluster(kit.ClusterOptions{Combined: 1, Properties: []string{
@@ -21,9 +24,11 @@ func (d *drill) startAuthorizing() *kit.Node {
 func (d *drill) startEmptyCluster(like *kit.Node) *kit.Node {
 	n := d.newHost(like, 1)
 	d.configure(n, "controller.quorum.bootstrap.servers="+n.ControllerAddress())
-	d.formatAndStart(n, fmt.Sprintf("host%017dA", len(d.nodes)))
+	d.formatAndStart(n, d.lastHostsClusterID())
 	return n
 }
+
+func (d *drill) lastHostsClusterID() string { return fmt.Sprintf("host%017dA", len(d.nodes)) }
 
 func (d *drill) formatAndStart(n *kit.Node, clusterID string) {
 	d.sh(n, "barnabas storage format --config server.properties --standalone --cluster-id "+clusterID)
@@ -79,10 +84,11 @@ func promoteAndGoBack(d *drill) {
 
 	d.read("standby.md#run-a-drill")
 	trial := d.startEmptyCluster(old)
+	confirmTrial := "--source-lost --confirm-cluster " + d.lastHostsClusterID()
 	d.sh(trial, "cp "+standby.Dir+"/standby.properties .")
 	stopTrial := d.background(trial, "barnabas standby", "drill:9092", trial.Address()+anyPort)
 	d.awaitStandby(trial, "orders", 2)
-	d.find(d.run(trial, "cluster promote", "drill:9092", trial.Address()), `(?m)^readers\s`)
+	d.find(d.run(trial, "cluster promote", "drill:9092", trial.Address(), "--source-lost", confirmTrial), `(?m)^readers\s`)
 	d.produce(trial, "orders", "trial")
 	d.expectRecords(trial, "orders", "first", "second", "trial")
 	stopTrial()
@@ -120,7 +126,7 @@ func (d *drill) switchAsPlanned(source, standby *kit.Node) {
 	d.read("standby.md#a-planned-switch")
 	addresses := []string{"standby:9092", standby.Address(), "source:9092", source.Address()}
 	d.find(d.run(standby, "cluster promote", addresses...), "Nothing was changed")
-	d.find(d.sh(standby, d.take("cluster promote")+" --execute", addresses...), "Nothing is lost")
+	d.find(d.sh(standby, d.take("cluster promote")+" --execute --writers-stopped --idle-time 3s", addresses...), sameAtSource)
 	const listACLs = "barnabas acls --bootstrap-server localhost:9092 --list"
 	d.find(d.sh(source, listACLs), "operation=WRITE, permissionType=DENY")
 	if acls := d.sh(standby, listACLs); strings.Contains(acls, "DENY") {
@@ -141,7 +147,7 @@ func promoteTopics(d *drill) {
 	addresses := []string{"standby:9092", standby.Address(), "source:9092", source.Address()}
 
 	d.read("standby.md#promote-chosen-topics")
-	d.find(d.run(standby, "cluster promote", addresses...), "Nothing is lost")
+	d.find(d.sh(standby, d.take("cluster promote")+" --writers-stopped --idle-time 3s", addresses...), sameAtSource)
 	d.expectOffset(standby, "invoices", 1)
 	d.produce(standby, "invoices", "second")
 	d.expectRecords(standby, "invoices", "first", "second")
