@@ -108,6 +108,9 @@ func (p *promotion) reviewFinished(ctx context.Context) (*Report, error) {
 		return nil, err
 	}
 	p.comparePromoted(ctx, report, p.record)
+	if len(report.Losses) == 0 {
+		report.note("The source has accepted no record and no commit since then.")
+	}
 	return report, nil
 }
 

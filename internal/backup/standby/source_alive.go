@@ -73,8 +73,9 @@ func awaitNextPoint(ctx context.Context, p *promotion) (next state.Header, compl
 	if wait <= 0 || !p.newest.IsCut() {
 		return next, false
 	}
-	p.Progress("checking that the source's backup has stopped")
-	ctx, cancel := context.WithTimeout(ctx, min(wait, maxPointWait))
+	wait = min(wait, maxPointWait)
+	p.Waiting([]string{fmt.Sprintf("up to %v, to see that the source's backup has stopped (--confirm-cluster skips this)", wait.Round(time.Second))})
+	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	for retry.Sleep(ctx, sourcePause) {
 		// Each look is a promotion of its own, because a reader of the backup is of no use after a timeout.

@@ -29,6 +29,9 @@ type switchover struct {
 	// records has the writes to each topic. commits has those of each group while it had no member, as when an
 	// application assigns its partitions itself. A group with members shows by itself when they have left.
 	records, commits quiesce.Activity
+	// producers has the writes of each idempotent producer. hidesProducers is set once the source has not described them.
+	producers      quiesce.Activity
+	hidesProducers bool
 
 	members memberRemoval
 }
@@ -39,7 +42,7 @@ func newSwitchover(ctx context.Context, p *promotion) (*switchover, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &switchover{denial: denial, commits: quiesce.Activity{}}
+	s := &switchover{denial: denial, commits: quiesce.Activity{}, producers: quiesce.Activity{}}
 	// The history ends after the first reading, so that no write falls between it and the comparison of readings.
 	s.reading, err = p.readSourceWithRetries(ctx, p.record.Parts[0], p.newest)
 	if err != nil {
@@ -53,7 +56,19 @@ func newSwitchover(ctx context.Context, p *promotion) (*switchover, error) {
 	if err != nil {
 		s.records = quiesce.Activity{}
 	}
+	active := slices.DeleteFunc(s.reading.partitions(), func(partition client.TopicPartition) bool { return len(s.records[partition.Topic]) == 0 })
+	s.watchProducers(ctx, p, active)
 	return s, nil
+}
+
+// watchProducers notes the last writes of the producers of some partitions, as far as the source shows them.
+func (s *switchover) watchProducers(ctx context.Context, p *promotion, partitions []client.TopicPartition) {
+	if len(partitions) == 0 || s.hidesProducers || p.IdleTime > 0 {
+		return
+	}
+	producers, err := p.Source.Admin.DescribeProducers(ctx, partitions...)
+	s.hidesProducers = err != nil && len(producers) == 0
+	s.producers.AddProducers(producers, time.Now())
 }
 
 // describeSwitchover adds the source's side to the plan of a planned promotion.
@@ -150,21 +165,23 @@ func (s *switchover) read(ctx context.Context, p *promotion) ([]string, error) {
 		s.changed = time.Now()
 		return nil, err
 	}
-	s.observe(of, source, time.Now())
+	written := s.observe(of, source, time.Now())
+	s.watchProducers(ctx, p, written)
 	return source.differences(of, p.newest, p.saved.denials), nil
 }
 
-// observe compares a reading with the one before it.
-func (s *switchover) observe(of part, source *sourceState, now time.Time) {
+// observe compares a reading with the one before it, and returns the partitions with new records.
+func (s *switchover) observe(of part, source *sourceState, now time.Time) (written []client.TopicPartition) {
 	before := s.reading
 	s.reading = source
 	if source.isUnchangedSince(of, before) {
-		return
+		return nil
 	}
 	s.changed = now
 	for partition, end := range source.ends {
 		if earlier, known := before.ends[partition]; known && end != earlier {
 			s.records.Add(partition.Topic, now)
+			written = append(written, partition)
 		}
 	}
 	hadMembers := slices.Concat(before.groupsWithMembers(of), source.groupsWithMembers(of))
@@ -174,6 +191,7 @@ func (s *switchover) observe(of part, source *sourceState, now time.Time) {
 			s.commits.Add(at.group, now)
 		}
 	}
+	return written
 }
 
 // awaitedPauses returns the reasons to take the source's silence for a pause. The user's IdleTime replaces them.
@@ -183,6 +201,7 @@ func (s *switchover) awaitedPauses(p *promotion) []string {
 	}
 	var all reasons
 	all.add("these topics to be silent for twice their usual pause (--idle-time sets another time): %s", describePauses(s.records))
+	all.add("these producers to be silent for twice their usual pause: %s", describePauses(s.producers))
 	all.add("these groups without members to stop committing for twice their usual pause: %s", describePauses(s.commits))
 	return all
 }

@@ -1,8 +1,11 @@
 package quiesce
 
 import (
+	"fmt"
 	"slices"
 	"time"
+
+	"barnabas/client"
 )
 
 const (
@@ -34,6 +37,26 @@ func (a Activity) Add(name string, at time.Time) {
 	}
 	times = append(times, at)
 	a[name] = times[max(0, len(times)-maxTimes):]
+}
+
+// AddProducers records the last write of each recent producer, under a name for it and its topic. Repeated calls
+// show the pauses of a slow producer that shares its topic with a busy one.
+func (a Activity) AddProducers(producers []client.ProducerState, now time.Time) {
+	latest := map[string]time.Time{}
+	for _, p := range producers {
+		name := fmt.Sprintf("producer %d in %s", p.ProducerID, p.Topic)
+		if now.Sub(p.LastTimestamp) < historyLength && p.LastTimestamp.After(latest[name]) {
+			latest[name] = p.LastTimestamp
+		}
+	}
+	for name, at := range latest {
+		if at.After(now) {
+			at = now
+		}
+		if len(a[name]) == 0 || at.After(a.Last(name)) {
+			a.Add(name, at)
+		}
+	}
 }
 
 // Last returns the time of the last write to a name that the Activity has.

@@ -97,6 +97,27 @@ func TestWatchedWritesKeepTheirPausesAndTheLastTime(t *testing.T) {
 	}
 }
 
+func TestASlowProducerShowsBesideABusyOne(t *testing.T) {
+	a := Activity{}
+	for age := 20 * time.Second; age >= 4*time.Second; age -= time.Second {
+		slow := now.Add(-22 * time.Second)
+		if age <= 7*time.Second {
+			slow = now.Add(-7 * time.Second)
+		}
+		a.AddProducers([]client.ProducerState{
+			{Topic: "t", ProducerID: 1, LastTimestamp: now.Add(-age)},
+			{Topic: "t", ProducerID: 2, LastTimestamp: slow},
+			{Topic: "t", Partition: 1, ProducerID: 2, LastTimestamp: now.Add(-time.Minute)},
+			{Topic: "t", ProducerID: 3, LastTimestamp: now.Add(time.Hour)},
+			{Topic: "t", ProducerID: 4, LastTimestamp: now.Add(-time.Hour)},
+		}, now.Add(-age))
+	}
+	const name = "producer 2 in t"
+	if got := a.Pausing(now); !slices.Equal(got, []string{name}) || a.UsualPause(name) != 15*time.Second || len(a) != 3 || a.Last("producer 3 in t").After(now) {
+		t.Errorf("%q are pausing in %v", got, a)
+	}
+}
+
 func TestWhatStandsAgainstADenial(t *testing.T) {
 	standard := map[string]string{"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
 	usual := inspect.Brokers{Described: true, Settings: standard}

@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -71,6 +72,7 @@ func TestAPlannedPromotionDeniesWritesAndCommitsByDefault(t *testing.T) {
 
 	output = target.promote(source, planned+mover+" --execute", 0, "When its clients have stopped, the source gets ACLs", "Nothing is lost")
 	wantNoText(t, output, "An earlier run")
+	target.promote(source, planned+mover+" --execute", 0, "has accepted no record and no commit since")
 	source.createKnown("later", 1)
 	send := func(topic string) error {
 		_, err := source.producer(client.Properties{"enable.idempotence": "false"}).SendSync(t.Context(), client.ProducerRecord{Topic: topic})
@@ -165,6 +167,39 @@ func TestADenialThatIsRefusedOrUnsafeIsNotCreated(t *testing.T) {
 	})
 }
 
+func TestASlowProducerIsWaitedForAlsoInABusyTopic(t *testing.T) {
+	t.Parallel()
+	source := startPlainSite(t)
+	target := startPlainSite(t)
+	source.createKnown("orders", 1)
+	send := func(p *client.Producer, age time.Duration) {
+		must(p.SendSync(t.Context(), client.ProducerRecord{Topic: "orders", Timestamp: time.Now().Add(-age)}))
+	}
+	slow := source.producer(nil)
+	busy := source.producer(nil)
+	send(slow, time.Minute)
+	source.copyAll()
+	target.follow(source)
+	for age := 30 * time.Second; age >= 0; age -= time.Second {
+		send(busy, age)
+	}
+	ctx, giveUp := context.WithCancel(t.Context())
+	defer giveUp()
+	written := false
+	_, err := target.promoteWith(ctx, source, func(step string) {
+		if strings.Contains(step, "these producers to be silent") {
+			giveUp()
+		} else if !written {
+			written = true
+			send(slow, 0)
+			source.copyAll()
+		}
+	}, func(o *standby.PromotionOptions) { o.IdleTime = 0 })
+	if !errors.Is(err, context.Canceled) {
+		t.Errorf("the promotion has returned %v, and has not waited for the producer", err)
+	}
+}
+
 func TestAMemberThatWorksOnARecordIsNotRemoved(t *testing.T) {
 	t.Parallel()
 	source, target := startFollowedPair(t)
@@ -192,7 +227,7 @@ func TestASourceThatIsSaidToBeLostMustNotCompleteAnotherPoint(t *testing.T) {
 	addPoint(time.Minute)
 	target.promote(source, "--source-lost", 0, "The source seems alive")
 	_, err := target.promoteWith(t.Context(), source, func(step string) {
-		if strings.HasPrefix(step, "checking that the source's backup") {
+		if strings.Contains(step, "to see that the source's backup has stopped") {
 			addPoint(2 * time.Minute)
 		}
 	}, func(o *standby.PromotionOptions) { o.Source = nil })
