@@ -12,6 +12,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"barnabas/internal/base/testwait"
+	"barnabas/internal/clientkit/adminops"
+	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/protocol/offsetgap"
 	"barnabas/test/kit"
 )
 
@@ -93,7 +96,7 @@ func TestAllClientsReadPastTheGapsOfEachRestore(t *testing.T) {
 		source := newGapsSource(t)
 		source.backUp()
 		target := startGapsSite(t)
-		source.restoreInto(target, "--offset-margin", "auto")
+		source.restoreInto(target)
 		noError(t, target.node.Stop())
 		noError(t, target.node.Switch(apache))
 		noError(t, target.node.Start())
@@ -109,7 +112,7 @@ func loseCluster(source *gapsSource, readers []gapsReader) {
 	source.writeUnseen()
 	noError(source.t, source.node.Kill())
 	target := startGapsSite(source.t)
-	source.restoreInto(target, "--offset-margin", "auto")
+	source.restoreInto(target)
 	target.checkReaders(gapsTopic, source.partitions, readers)
 }
 
@@ -118,7 +121,7 @@ func undelete(source *gapsSource, readers []gapsReader) {
 	source.writeUnseen()
 	source.deleteTopic()
 	source.backUp()
-	source.restoreInto(source.gapsSite, "--topic", gapsTopic, "--offset-margin", "auto")
+	source.restoreInto(source.gapsSite, "--topic", gapsTopic)
 	source.checkReaders(gapsTopic, source.partitions, readers)
 }
 
@@ -128,7 +131,7 @@ func goBack(source *gapsSource, readers []gapsReader) {
 	source.backUp()
 	source.writeUnseen()
 	source.deleteTopic()
-	source.restoreInto(source.gapsSite, "--topic", gapsTopic, "--generation", good, "--offset-margin", "auto")
+	source.restoreInto(source.gapsSite, "--topic", gapsTopic, "--generation", good)
 	source.checkReaders(gapsTopic, source.partitions, readers)
 }
 
@@ -168,14 +171,28 @@ func (s *gapsSite) write(topic string, partition, count int) (offsets []int64) {
 	ends, err := kadm.NewClient(cl).ListEndOffsets(ctx, topic)
 	noError(s.t, err)
 	noError(s.t, ends.Error())
+	first := s.gapsOf(cl, topic)[int32(partition)].Skip(kafka.Offset(ends[topic][int32(partition)].Offset))
 	var records []*kgo.Record
 	for i := range int64(count) {
-		offset := ends[topic][int32(partition)].Offset + i
+		offset := int64(first) + i
 		offsets = append(offsets, offset)
 		records = append(records, &kgo.Record{Topic: topic, Partition: int32(partition), Value: strconv.AppendInt(nil, offset, 10)})
 	}
 	noError(s.t, cl.ProduceSync(ctx, records...).FirstErr())
+	if records[0].Offset != offsets[0] {
+		s.t.Fatalf("the first record of partition %d has offset %d, want %d", partition, records[0].Offset, offsets[0])
+	}
 	return offsets
+}
+
+// gapsOf returns the offsets that a restore has left unused. They include those that the next record will skip.
+func (s *gapsSite) gapsOf(cl *kgo.Client, topic string) offsetgap.Topic {
+	ctx := testwait.Context(s.t)
+	topics, err := kadm.NewClient(cl).ListTopics(ctx, topic)
+	noError(s.t, err)
+	texts, err := adminops.DescribeGaps(ctx, cl.Request, []string{topic})
+	noError(s.t, err)
+	return offsetgap.Decode(kafka.UUID(topics[topic].ID), texts[topic]).Gaps
 }
 
 // gapsSource is a node with gapsTopic and its groups, and the store of its backup.

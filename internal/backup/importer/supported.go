@@ -20,15 +20,27 @@ import (
 // died is listed until its session ends.
 const probeTimeout = 10 * time.Second
 
+// ErrOldNodes means that a cluster would ignore or refuse some of the keys that a restore sets.
+var ErrOldNodes = errors.New("the cluster has nodes of an earlier Barnabas release; upgrade its nodes first")
+
 // Supported reports whether every live broker serves imports, and the active controller accepts restoring and followed
-// topics. It changes nothing. If only ALTER on the cluster is missing, the error says so and wraps
+// topics. A cluster with nodes of an earlier Barnabas release is an error, because it only needs an upgrade to keep
+// the offsets. It changes nothing. If only ALTER on the cluster is missing, the error says so and wraps
 // client.ErrClusterAuthorization.
 func Supported(ctx context.Context, cluster *inspect.Cluster) (bool, error) {
 	ok, err := askBrokers(ctx, cluster)
 	if !ok {
 		return false, err
 	}
-	return controllerAccepts(ctx, cluster.Conn)
+	ok, err = controllerAccepts(ctx, cluster.Conn, TopicKey, kafka.RestoreFollowsKey, kafka.RestoreReadableKey)
+	if ok || err != nil {
+		return ok, err
+	}
+	isBarnabas, err := controllerAccepts(ctx, cluster.Conn, TopicKey)
+	if isBarnabas {
+		return false, fmt.Errorf("the active controller: %w", ErrOldNodes)
+	}
+	return false, err
 }
 
 // askBrokers repeats brokersImport while a broker cannot be reached.
@@ -57,9 +69,7 @@ func (c *connection) brokersImport(ctx context.Context) (bool, error) {
 	if len(metadata.Brokers) == 0 {
 		return false, errors.New("the cluster has no live broker")
 	}
-	hasLevel := func(f kmsg.ApiVersionsResponseSupportedFeature) bool {
-		return f.Name == kafka.FeatureImport && f.MaxVersion >= kafka.ImportLevel
-	}
+	isImport := func(f kmsg.ApiVersionsResponseSupportedFeature) bool { return f.Name == kafka.FeatureImport }
 	var failure error
 	for _, b := range metadata.Brokers {
 		attempt, cancel := context.WithTimeout(ctx, probeTimeout)
@@ -73,17 +83,21 @@ func (c *connection) brokersImport(ctx context.Context) (bool, error) {
 			failure = fmt.Errorf("broker %d: %w", b.NodeID, err)
 			continue
 		}
-		if !slices.ContainsFunc(versions.SupportedFeatures, hasLevel) {
+		i := slices.IndexFunc(versions.SupportedFeatures, isImport)
+		if i < 0 {
 			return false, nil
+		}
+		if versions.SupportedFeatures[i].MaxVersion < kafka.ImportLevel {
+			return false, fmt.Errorf("broker %d: %w", b.NodeID, ErrOldNodes)
 		}
 	}
 	return failure == nil, failure
 }
 
-// controllerAccepts validates the creation of a followed topic.
-func controllerAccepts(ctx context.Context, conn *adminconn.Conn) (bool, error) {
+// controllerAccepts validates the creation of a topic with some keys.
+func controllerAccepts(ctx context.Context, conn *adminconn.Conn, keys ...string) (bool, error) {
 	var configs []kmsg.CreateTopicsRequestTopicConfig
-	for _, key := range []string{TopicKey, kafka.RestoreFollowsKey} {
+	for _, key := range keys {
 		configs = append(configs, kmsg.CreateTopicsRequestTopicConfig{Name: key, Value: new("true")})
 	}
 	request := kmsg.NewPtrCreateTopicsRequest()

@@ -61,7 +61,7 @@ type Topic struct {
 // Extent is the offsets of a restored partition.
 type Extent struct {
 	LogStart kafka.Offset `json:"logStart"`
-	// The records of the source end at RecordsEnd. New records begin at End.
+	// The records of the source end at RecordsEnd. The restored log ends at End.
 	RecordsEnd kafka.Offset `json:"recordsEnd"`
 	End        kafka.Offset `json:"end"`
 	// Diverged is where the restored history leaves that of the backup, or -1.
@@ -136,7 +136,7 @@ func Restoring(ctx context.Context, b *bucket.Bucket) (map[kafka.UUID]bool, erro
 }
 
 // Translate returns the offset of the first restored record that a group has not read. A group that has read them
-// all gets the offset at which new records begin, above any margin.
+// all gets the log end.
 func (e Extent) Translate(committed kafka.Offset) kafka.Offset {
 	if e.Diverged >= 0 {
 		committed = min(committed, e.Diverged)

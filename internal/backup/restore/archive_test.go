@@ -91,8 +91,8 @@ func TestThePlanWarnsOfCopiedRecordsThatTheRetentionWouldDelete(t *testing.T) {
 	}{
 		"no limit":                  {key: "retention.ms", value: "-1"},
 		"within the retention":      {key: "retention.ms", value: fmt.Sprint(30 * day * 1000)},
-		"the first records":         {key: "retention.ms", value: fmt.Sprint(15 * day * 1000), want: []string{"warning: its first records"}},
-		"the whole point":           {key: "retention.ms", value: "1000", want: []string{"warning: the whole restore point is"}},
+		"the first records":         {key: "retention.ms", value: fmt.Sprint(15 * day * 1000), want: []string{"problem: its first records"}},
+		"the whole point":           {key: "retention.ms", value: "1000", want: []string{"problem: the whole restore point is"}},
 		"too many bytes":            {key: "retention.bytes", value: "1", want: []string{"warning: more than retention.bytes"}},
 		"few bytes":                 {key: "retention.bytes", value: "1000000"},
 		"a standby's first records": {key: "retention.ms", value: fmt.Sprint(15 * day * 1000), promotion: &Promotion{}},

@@ -16,12 +16,12 @@ import (
 func (p *Plan) planExtents(t *Topic) {
 	for number := range int32(t.Partitions) {
 		saved := p.point.Partitions[t.partitionID(number)]
-		extent := progress.Extent{LogStart: saved.Start, RecordsEnd: max(saved.Start, saved.End), End: t.issued[number], Diverged: kafka.NoOffset}
+		extent := progress.Extent{LogStart: saved.Start, RecordsEnd: max(saved.Start, saved.End), Diverged: kafka.NoOffset}
 		if t.Kind == state.Unprotected {
-			extent.LogStart = extent.End
-			extent.RecordsEnd = extent.End
+			extent.LogStart = t.issued[number]
+			extent.RecordsEnd = t.issued[number]
 		}
-		extent.End += t.margins[number]
+		extent.End = extent.RecordsEnd
 		t.extents = append(t.extents, extent)
 	}
 }
@@ -71,6 +71,9 @@ func (p *Plan) planCopiedRecords(ctx context.Context) error {
 		}
 		if err != nil {
 			return err
+		}
+		if len(t.schemaIDs) > 0 {
+			t.Margin = 0 // Only its records show that a topic of a generation is the registry's.
 		}
 	}
 	return nil
@@ -125,7 +128,7 @@ func (p *Plan) measure(ctx context.Context, topics []*Topic) error {
 		switch expiry := p.expiry(t); {
 		case len(ids) == 0 || expiry == 0:
 		case p.point.Ended.UnixMilli() < expiry:
-			t.warnOfExpiry("the whole restore point is")
+			reportExpiry(p, t, "the whole restore point is")
 		default:
 			samples[ids[0]] = t
 		}
@@ -170,7 +173,7 @@ func (p *Plan) sampleOldest(ctx context.Context, samples map[state.PartitionID]*
 
 func (p *Plan) checkOldest(t *Topic, oldest kafka.TimestampMs) {
 	if oldest >= 0 && oldest < p.expiry(t) {
-		t.warnOfExpiry("its first records, from " + archive.FormatTime(time.UnixMilli(oldest)) + ", are")
+		reportExpiry(p, t, "its first records, from "+archive.FormatTime(time.UnixMilli(oldest))+", are")
 	}
 }
 

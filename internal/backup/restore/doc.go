@@ -35,10 +35,10 @@
 //   - A gap is a range of offsets without restored records. Options.AllowGaps and archive.GapsGroup concern only the gaps
 //     that a missing or damaged object leaves. The others are the unused offsets between the last restored record
 //     and the first new one.
-//   - A margin is a gap that the user asks for above the highest issued offset that the backup knows, so that new
-//     records do not reuse the offsets that it has not seen.
-//   - A progress.Extent has the offsets at which a restored partition starts, its records end, and new records
-//     begin.
+//   - A margin is a gap above the highest issued offset that the backup knows, so that new records do not reuse
+//     the offsets that it has not seen.
+//   - A progress.Extent has the offsets at which a restored partition starts, its records end, and its log ends
+//     at the release. Brokers add the unused offsets of an imported partition with its first new record.
 //   - A history is one sequence of records that a partition has had. A cut by time adds later records to a point.
 //   - A transaction is undecided if it committed while a point was taken, and the backup could not match its parts.
 //   - A promotion is a restore that finishes and releases the held topics of a standby.
@@ -58,7 +58,7 @@
 //  10. No offset or schema id that the backup knows is issued again, and no producer id of the source.
 //  11. A restore to a time has the records up to it, or a loss that counts them, and none that is known to be later.
 //  12. A restore of the whole cluster names the deleted topics, and does not succeed without most or all of them.
-//  13. An imported partition continues above its margin, and a group that had read everything is at that end.
+//  13. An imported partition continues above its margin, and a group that had read everything is at its log end.
 //  14. No position of a group in which restores keep their own state is restored.
 //
 // # Files
@@ -83,6 +83,7 @@
 //	unseen.go        the time for which the backup was down before a topic was lost
 //	undecided.go     the transactions that the point may have in part
 //	copied.go        the plan of copied records
+//	expiry.go        the records that retention deletes at once
 //	damage.go        the offsets of missing and damaged objects
 //	skipped_ranges.go  records those offsets in the target, for later runs
 //	margin.go        the offsets that stay unused after a loss
@@ -97,7 +98,7 @@
 //	execute.go       the order of the changes
 //	release.go       the last step
 //	import.go        appends copied records at their offsets
-//	unused_offsets.go  records the gaps of a topic for the tools that show lag
+//	unused_offsets.go  records the gaps of a topic, for the brokers and for the tools that show lag
 //	produce.go       produces copied records at new offsets, instead of importing them
 //	sender.go        a producer that stops at its first failure
 //	offsets.go       translates and commits the offsets of groups

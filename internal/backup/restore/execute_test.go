@@ -54,24 +54,6 @@ func TestAnImportContinuesAtTheEndOfTheTarget(t *testing.T) {
 	}
 }
 
-func TestOnlyWholeBatchesWithRecordsCountAsTheLastRecord(t *testing.T) {
-	first := restoretest.BatchOf(t, record.BatchOptions{}, record.Record{})
-	next := restoretest.BatchOf(t, record.BatchOptions{BaseOffset: 1}, record.Record{})
-	marker := restoretest.BatchOf(t, record.BatchOptions{BaseOffset: 1, Transactional: true, Control: true, Producer: &record.Producer{ID: 1}}, record.EndTxnMarker{}.Record(0))
-	for name, c := range map[string]struct {
-		after []byte
-		want  kafka.Offset
-	}{
-		"a record":          {after: next, want: 2},
-		"a marker":          {after: marker, want: 1},
-		"a part of a batch": {after: next[:len(next)-1], want: 1},
-	} {
-		if got := recordsEndOf(slices.Concat(first, c.after)); got != c.want {
-			t.Errorf("%s: the records end at %d, want %d", name, got, c.want)
-		}
-	}
-}
-
 func TestARestoreAtNewOffsetsNoticesTheRecordsOfAnotherClient(t *testing.T) {
 	for name, c := range map[string]struct {
 		last *client.Record

@@ -34,7 +34,9 @@ func (p *Plan) reviewFinished(ctx context.Context) error {
 		recorded := offsetgap.Decode(p.existing[t.Name].ID, texts[t.Name])
 		keepsOffsets := recorded.Source == kafka.UUID(t.id)
 		if keepsOffsets && p.isRenamed() && p.earlier[t.Name].Point == p.Generation {
-			p.planOffsetsOfCopy(t)
+			// A group that had members during the earlier run got no offsets in the copy. Its user stops the group
+			// and repeats the restore. A group that has offsets in the copy keeps them (invariant 7).
+			p.planOffsets(t)
 		}
 		needsMargin := wantsMargin && takesMargin(t)
 		if needsMargin && !t.hasMarginIn(recorded.Gaps, *p.options.OffsetMargin) {
@@ -89,18 +91,6 @@ func (t *Topic) hasMarginIn(gaps offsetgap.Topic, margin int64) bool {
 		}
 	}
 	return true
-}
-
-// planOffsetsOfCopy plans the offsets of groups in a topic that an earlier run has restored under another name. A
-// group that had members at that time got no offsets in the copy, and would start there at its auto.offset.reset
-// position. Its user stops the group and repeats the restore. A group that has offsets in the copy keeps them
-// (invariant 7).
-func (p *Plan) planOffsetsOfCopy(t *Topic) {
-	// The original may have grown since, so only the end of the records is known to be in the copy's log.
-	for number := range t.extents {
-		t.extents[number].End = t.extents[number].RecordsEnd
-	}
-	p.planOffsets(t)
 }
 
 // finishedWithOffsets returns the finished topics in which groups get offsets.

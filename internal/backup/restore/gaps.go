@@ -34,37 +34,30 @@ func (r *review) describeMargins(topics []*Topic) {
 		case eligible[t] || t.Kind == state.Tiered:
 			without = append(without, t.Name)
 		}
-		if t.Margin == maxEstimatedMargin && r.options.OffsetMargin != nil && *r.options.OffsetMargin == EstimatedMargin {
+		if t.Margin == maxEstimatedMargin && r.options.estimatesMargin() {
 			capped = append(capped, t.Name)
 		}
 	}
 	if len(with) > 0 {
-		r.note("New records begin above an offset margin, because the backup has not seen the last offsets that were issued. " +
-			"A reader that stores its own offsets continues with the first new record, unless it has got further than the margin. " +
-			"A program that loads a topic until it gets the record just below the end offset waits for that new record.")
+		r.note("New records begin above an offset margin, because the backup has not seen the last offsets that were issued. Each log ends with its restored records until it gets a new one. " +
+			"The margin stops a reader that requires consecutive offsets, as Spark can. It also hides from a Streams application that the local state of its global and source tables is too new, so delete that state. " +
+			"With --offset-margin 0, a reader that has stored its offsets outside Kafka, as Flink and the S3 sink do, could skip new records.")
 	}
 	if len(capped) > 0 {
 		r.Warn("The offset margin of these topics is the largest that is estimated, and may be too small: %s. --offset-margin sets a larger one.", listNames(capped))
 	}
 	declined := r.options.OffsetMargin != nil && *r.options.OffsetMargin == 0
-	if len(without) > 0 && !declined && !r.isRenamed() {
-		r.Warn("Offsets that were issued after the backup's last round are issued again in these topics: %s. "+
-			"A reader that has stored such an offset outside Kafka, as Flink, Spark and the S3 and Elasticsearch sinks do, then skips new records or fails.%s", listNames(without), r.marginAdvice())
+	if len(without) > 0 && !r.isRenamed() {
+		report := r.Warn
+		if declined {
+			report = r.note
+		}
+		report("Offsets that were issued after the backup's last round are issued again in these topics: %s. "+
+			"A reader that has stored such an offset outside Kafka, as Flink, Spark and the S3 and Elasticsearch sinks do, then skips new records or fails. Set it back to the restored end.", listNames(without))
 	}
 	if r.NewOffsets && r.options.OffsetMargin != nil && !declined {
 		r.Warn("--offset-margin has no effect, because the records get new offsets.")
 	}
-}
-
-// marginAdvice says how to get a margin, if there is a way.
-func (r *review) marginAdvice() string {
-	switch {
-	case r.NewOffsets || r.options.OffsetMargin != nil:
-		return " Set it back to the restored end."
-	case !r.point.IsOfContinuousBackup():
-		return " Set it back to the restored end, or give --offset-margin a number, which applies to the topics that are not tiered."
-	}
-	return " If you have such a reader, restore with --offset-margin auto. --offset-margin 0 turns this warning off."
 }
 
 // describeWriters adds a note if topics are set back to an older point in their own cluster. An application that
@@ -78,14 +71,15 @@ func (r *review) describeWriters(topics []*Topic) {
 	}
 }
 
-// describeLag names the groups that have records to read before a gap at the end of a log.
+// describeLag names the groups that have records to read before the unused offsets of a log.
 func (r *review) describeLag(topics []*Topic) {
 	behind := map[string]bool{}
 	var largest kafka.Offset
 	add := func(t *Topic, group string, partition int32, offset int64) {
-		if extent := t.extents[partition]; kafka.Offset(offset) < extent.RecordsEnd && extent.RecordsEnd < extent.End {
+		recordsEnd := t.extents[partition].RecordsEnd
+		if unused := t.nextOffset(partition) - recordsEnd; kafka.Offset(offset) < recordsEnd && unused > 0 {
 			behind[group] = true
-			largest = max(largest, extent.End-extent.RecordsEnd)
+			largest = max(largest, unused)
 		}
 	}
 	for _, t := range topics {
@@ -102,7 +96,7 @@ func (r *review) describeLag(topics []*Topic) {
 	}
 	if len(behind) > 0 {
 		r.note("Up to %d unused offsets follow the restored records of a partition. Monitors that subtract offsets count them as lag of the groups that are behind, "+
-			"at the latest until those have read a new record: %s.", largest, listNames(sorting.Keys(behind)))
+			"from its first new record until those have read a new record: %s.", largest, listNames(sorting.Keys(behind)))
 	}
 }
 

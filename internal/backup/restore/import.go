@@ -8,7 +8,6 @@ import (
 	"barnabas/internal/backup/apply"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/protocol/kafka"
-	"barnabas/internal/protocol/record"
 )
 
 // createForImport creates a topic that serves no client until it is released.
@@ -33,6 +32,9 @@ func (e *execution) importRecords(ctx context.Context, topics []*Topic) error {
 		Partitions: targetPartitions(topics),
 		Begin: func(ends apply.Ends) error {
 			from = firstMissing(topics, ends)
+			for _, t := range topics {
+				t.adoptLogEnds(ends)
+			}
 			return nil
 		},
 		Read: func(add apply.AddBatches) ([]apply.Tail, error) { return e.readMissing(ctx, topics, from, add) },
@@ -49,10 +51,8 @@ func (e *execution) readMissing(ctx context.Context, topics []*Topic, from map[s
 	for _, t := range topics {
 		names[t.id] = t.Name
 	}
-	lastEnds := map[state.PartitionID]kafka.Offset{}
 	err = e.readCopied(ctx, topics, from, nil, func(id state.PartitionID, batches []byte) error {
 		e.reportBytes(len(batches))
-		lastEnds[id] = max(lastEnds[id], recordsEndOf(batches))
 		return add(kafka.TopicPartition{Topic: names[id.Topic], Partition: id.Partition}, batches)
 	})
 	if err != nil {
@@ -64,7 +64,6 @@ func (e *execution) readMissing(ctx context.Context, topics []*Topic, from map[s
 			return nil, err
 		}
 		tails = append(tails, ofTopic...)
-		t.moveFinishedReaders(lastEnds)
 	}
 	e.options.Progress("waiting for the replicas")
 	return tails, nil
@@ -94,28 +93,13 @@ func firstMissing(topics []*Topic, ends map[kafka.TopicPartition]kafka.Offset) m
 	return from
 }
 
-// recordsEndOf returns the offset after the last of some batches that has records, or zero. It ignores
-// what it cannot parse, because the importer refuses that.
-func recordsEndOf(batches []byte) (end kafka.Offset) {
-	for {
-		h, err := record.ParseHeader(batches)
-		if err != nil || h.Size > len(batches) {
-			return end
-		}
-		if h.Count != 0 && !h.Attributes.IsControl() {
-			end = h.NextOffset()
-		}
-		batches = batches[h.Size:]
-	}
-}
-
-// tails move each log end past the offsets that were issued after the restored records, and past the margin.
-// In a schema registry's topic they then reserve schema ids (invariant 10).
+// tails move each log end past the markers and aborted records that follow its last record. In a schema registry's
+// topic they then reserve schema ids, above the offsets that were issued (invariant 10).
 func (t *Topic) tails() (tails []apply.Tail, err error) {
 	for number, extent := range t.extents {
 		tails = append(tails, apply.Tail{Partition: kafka.TopicPartition{Topic: t.Name, Partition: int32(number)}, End: extent.End})
 	}
-	tails[0].Batches, err = t.schemaIDs.reservations(t.extents[0].End)
+	tails[0].Batches, err = t.schemaIDs.reservations(t.nextOffset(0))
 	return tails, err
 }
 

@@ -2,44 +2,35 @@ package restore
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
-	"barnabas/internal/backup/importer"
 	"barnabas/internal/backup/restore/archive"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/protocol/offsetgap"
 )
 
 // MaxOffsetMargin is the largest Options.OffsetMargin. Every 2^31 unused offsets take a segment.
 const MaxOffsetMargin int64 = 1_000_000_000_000
 
-// EstimatedMargin as Options.OffsetMargin gives each topic a margin that follows its rate.
+// EstimatedMargin as Options.OffsetMargin gives each topic a margin that follows its rate. That is also the default.
 const EstimatedMargin int64 = -1
 
 // planMargins decides how many offsets each partition leaves unused above its highest known end
 // (invariant 13). The lost cluster has issued offsets that the backup never saw. Suppose that the backup
 // ends at 100, and a reader has stored 150 outside Kafka. If new records began at 100, it would skip 50 of them.
 //
-// There is no margin unless the user asks for one, because no gap at the end of a log suits every reader. A
-// program that loads a topic until it gets the record just below the end offset would wait for a new record.
+// The margin is the default, because nobody can know all such readers, and it cannot be added later. Brokers leave
+// it out with the first new record, so the log has no gap at its end, at which some programs would wait.
 func (r *resolution) planMargins(ctx context.Context) error {
 	if r.NewOffsets {
 		return nil
 	}
-	topics := r.topicsWithMargin()
-	margins, err := r.chooseMargins(ctx, topics)
-	if err != nil {
-		return archive.SourceError(err)
+	margins, err := r.chooseMargins(ctx, r.topicsWithMargin())
+	for t, margin := range margins {
+		t.Margin = int64(margin)
 	}
-	ends, err := r.endsOfEarlierRun(ctx, topics)
-	if err != nil {
-		return fmt.Errorf("read the log ends of the topics that an earlier run has begun: %w", err)
-	}
-	for _, t := range topics {
-		r.setMargins(t, margins[t], ends)
-	}
-	return nil
+	return archive.SourceError(err)
 }
 
 // topicsWithMargin returns the topics that take a margin, and are still to be imported.
@@ -64,20 +55,22 @@ func (r *resolution) takesMargin() func(*Topic) bool {
 // chooseMargins returns the margin of each topic that gets one.
 func (r *resolution) chooseMargins(ctx context.Context, topics []*Topic) (map[*Topic]kafka.Offset, error) {
 	given := r.options.OffsetMargin
-	switch {
-	case given == nil || len(topics) == 0:
-		return nil, nil
-	case *given != EstimatedMargin:
-		margins := map[*Topic]kafka.Offset{}
-		for _, t := range topics {
-			margins[t] = kafka.Offset(*given)
-		}
-		return margins, nil
-	case !r.point.IsOfContinuousBackup():
-		r.Problem("--offset-margin auto needs a point of barnabas backup, because those of cluster backup show no rate. Give a number of offsets.")
+	needsNone := r.options.Rules.sourceHasStopped || r.isRenamed()
+	if len(topics) == 0 || (given == nil && needsNone) {
 		return nil, nil
 	}
-	return r.estimateMargins(ctx, topics)
+	if r.options.estimatesMargin() {
+		return r.estimateMargins(ctx, topics)
+	}
+	margins := map[*Topic]kafka.Offset{}
+	for _, t := range topics {
+		margins[t] = kafka.Offset(*given)
+	}
+	return margins, nil
+}
+
+func (o *Options) estimatesMargin() bool {
+	return o.OffsetMargin == nil || *o.OffsetMargin == EstimatedMargin
 }
 
 // isRenamed reports whether the restore makes a copy under another name, of which nobody has stored offsets.
@@ -85,36 +78,40 @@ func (r *resolution) isRenamed() bool {
 	return slices.ContainsFunc(r.Topics, func(t *Topic) bool { return t.Name != t.Source })
 }
 
-// endsOfEarlierRun returns the log ends of those topics that an interrupted run of this restore has created.
-func (r *resolution) endsOfEarlierRun(ctx context.Context, topics []*Topic) (map[kafka.TopicPartition]kafka.Offset, error) {
-	begun := slices.DeleteFunc(slices.Clone(topics), func(t *Topic) bool {
-		return r.earlier[t.Name] != earlierRun{Origin: r.plannedOrigin(t), method: byImport}
-	})
-	if len(begun) == 0 || r.options.Rules.ignoresLogEnds {
-		return nil, nil
+// nextOffset returns the offset of the first new record of a partition (invariants 10 and 13).
+func (t *Topic) nextOffset(partition int32) kafka.Offset {
+	end := t.extents[partition].End
+	if t.method != byImport {
+		return end
 	}
-	target, err := importer.Open(ctx, r.options.Cluster, targetPartitions(begun))
-	if err != nil {
-		return nil, err
-	}
-	defer target.Close()
-	return target.Ends(), nil
+	return max(end, t.issued[partition]+kafka.Offset(t.Margin))
 }
 
-// setMargins gives a margin to each partition of a topic. ends has the log ends that an interrupted run has left.
-//
-// An estimated margin grows with the age of the point, so a second run computes a larger one than the first. A
-// partition that the first run has already ended with a gap keeps that end nevertheless. Groups may have been
-// placed there, and kafka-go cannot read a log in which a second gap follows the first.
-func (r *resolution) setMargins(t *Topic, margin kafka.Offset, ends map[kafka.TopicPartition]kafka.Offset) {
-	t.margins = map[int32]kafka.Offset{}
-	for number := range int32(t.Partitions) {
-		saved := r.point.Partitions[t.partitionID(number)]
-		end := ends[kafka.TopicPartition{Topic: t.Name, Partition: number}]
-		t.margins[number] = margin
-		if endsWithGap := end > max(saved.Start, saved.End); endsWithGap && end >= t.issued[number] {
-			t.margins[number] = end - t.issued[number]
-		}
-		t.Margin = max(t.Margin, int64(t.margins[number]))
+// adoptLogEnds takes in the log ends that an interrupted run has left. A run of 0.5 has appended the unused offsets
+// at once, and may have placed groups after them. A schema registry's log has records there, and not a gap.
+func (t *Topic) adoptLogEnds(ends map[kafka.TopicPartition]kafka.Offset) {
+	if len(t.schemaIDs) > 0 {
+		return
 	}
+	for number := range t.extents {
+		extent := &t.extents[number]
+		extent.End = max(extent.End, ends[kafka.TopicPartition{Topic: t.Name, Partition: int32(number)}])
+	}
+}
+
+// issuedIn returns the highest offset that each partition of a topic is known to have reached at a point. If the
+// topic was itself restored, that includes a margin which its log has not reached yet. Readers may still be in it.
+func issuedIn(point state.Point, id state.ID) map[int32]kafka.Offset {
+	issued := map[int32]kafka.Offset{}
+	gaps := gapsIn(point, id)
+	for number := range point.Topics[id].Partitions {
+		saved := point.Partitions[state.PartitionID{Topic: id, Partition: number}]
+		issued[number] = max(archive.IssuedBy(saved), gaps[number].End())
+	}
+	return issued
+}
+
+// gapsIn returns the offsets that earlier restores have left unused in a topic of a point.
+func gapsIn(point state.Point, id state.ID) offsetgap.Topic {
+	return offsetgap.Decode(kafka.UUID(id), point.Topics[id].Configs[kafka.RestoreGapsKey]).Gaps
 }

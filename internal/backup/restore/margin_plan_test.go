@@ -40,18 +40,23 @@ func TestWhichTopicsGetAMargin(t *testing.T) {
 	}
 }
 
-func TestAPartitionThatAnEarlierRunHasEndedKeepsItsMargin(t *testing.T) {
-	for name, c := range map[string]struct{ issued, end, want kafka.Offset }{
-		"all records are imported":      {issued: 100, end: 100, want: 50},
-		"it ends with a margin":         {issued: 100, end: 120, want: 20},
-		"it ends at the issued offsets": {issued: 110, end: 110, want: 0},
-		"more were issued since":        {issued: 130, end: 120, want: 50},
+func TestAPartitionKeepsTheGapThatAnEarlierRunHasAppended(t *testing.T) {
+	for name, c := range map[string]struct {
+		ids                  schemaIDs
+		found, logEnd, first kafka.Offset
+	}{
+		"some records are missing": {found: 50, logEnd: 100, first: 150},
+		"a smaller margin":         {found: 120, logEnd: 120, first: 150},
+		"a larger margin":          {found: 900, logEnd: 900, first: 900},
+		"reserved schema ids":      {ids: schemaIDs{".": 1}, found: 900, logEnd: 100, first: 150},
 	} {
-		p, orders := newOrdersPlan()
-		orders.issued[0] = c.issued
-		p.setMargins(orders, 50, map[kafka.TopicPartition]kafka.Offset{{Topic: "orders"}: c.end})
-		if orders.margins[0] != c.want {
-			t.Errorf("%s: the margin is %d, want %d", name, orders.margins[0], c.want)
+		_, orders := newOrdersPlan()
+		orders.issued[0] = 100
+		orders.Margin = 50
+		orders.schemaIDs = c.ids
+		orders.adoptLogEnds(map[kafka.TopicPartition]kafka.Offset{{Topic: "orders"}: c.found})
+		if orders.extents[0].End != c.logEnd || orders.nextOffset(0) != c.first {
+			t.Errorf("%s: the log ends at %d, and continues at %d", name, orders.extents[0].End, orders.nextOffset(0))
 		}
 	}
 }
@@ -78,7 +83,7 @@ func TestAnEstimatedMarginFollowsTheRateUntilTheTopicWasDeleted(t *testing.T) {
 	orders := b.Create("orders")
 	b.Commit(0)
 	issue := func(id state.ID) {
-		restoretest.ChangePartition(b.State, id, func(p *state.Partition) { p.Issued += 6000 })
+		restoretest.ChangePartition(b.State, id, func(p *state.Partition) { p.Issued += 600_000 })
 	}
 	issue(orders)
 	issue(b.CreateWithID("copy", restoretest.RestoredID(t, 1, orders)))
@@ -91,7 +96,7 @@ func TestAnEstimatedMarginFollowsTheRateUntilTheTopicWasDeleted(t *testing.T) {
 	p := choose(t, newPlan(b, Options{Generation: 2, OffsetMargin: new(EstimatedMargin)}))
 	margins, err := p.chooseMargins(t.Context(), p.Topics)
 	check(t, err)
-	for i, want := range []kafka.Offset{marginStep, 100_000, 100_000} {
+	for i, want := range []kafka.Offset{minEstimatedMargin, 10_000_000, 10_000_000} {
 		if topic := p.Topics[i]; margins[topic] != want {
 			t.Errorf("topic %s gets the margin %d, want %d", topic.Name, margins[topic], want)
 		}
@@ -108,8 +113,8 @@ func TestThePlanSaysWhatAMarginOrItsAbsenceMeans(t *testing.T) {
 	}
 	newOffsets := both(produced, func(p *Plan, _ *Topic) { p.NewOffsets = true })
 	testReports(t, func(_ *testing.T, p *Plan, _ *Topic) { p.review().describeMargins(p.Topics) }, map[string]planCase{
-		"none":                  {change: unchanged, want: []string{"warning: restore with --offset-margin auto"}},
-		"declined":              {change: given(0, 0)},
+		"the default":           {change: func(_ *Plan, orders *Topic) { orders.Margin = marginWithoutRate }, want: []string{above}},
+		"declined":              {change: given(0, 0), want: []string{"note: are issued again in these topics: orders"}},
 		"a copy":                {change: renamed},
 		"a registry's topic":    {change: func(_ *Plan, orders *Topic) { orders.saved.Role = state.Schemas }},
 		"a margin":              {change: given(7, 7), want: []string{above}},
@@ -130,13 +135,14 @@ func TestThePlanNamesTheGroupsThatWillShowAGapAsLag(t *testing.T) {
 	at := func(offset int64, end kafka.Offset) func(*Plan, *Topic) {
 		return func(_ *Plan, orders *Topic) {
 			orders.offsets = map[string]client.Offsets{"billing": {restoretest.OrdersInTarget: client.At(offset)}}
-			orders.extents = []progress.Extent{{RecordsEnd: 100, End: end}}
+			orders.extents = []progress.Extent{{RecordsEnd: 100, End: 100}}
+			orders.issued[0] = end
 		}
 	}
 	testReports(t, func(_ *testing.T, p *Plan, _ *Topic) { p.review().describeLag(p.Topics) }, map[string]planCase{
-		"before a gap":  {change: at(99, 120), want: []string{"note: Up to 20 unused offsets"}},
-		"after it":      {change: at(120, 120)},
-		"without a gap": {change: at(99, 100)},
+		"before a gap":   {change: at(99, 120), want: []string{"note: Up to 20 unused offsets"}},
+		"at the log end": {change: at(100, 120)},
+		"without a gap":  {change: at(99, 100)},
 	})
 }
 

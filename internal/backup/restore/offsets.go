@@ -156,31 +156,6 @@ func (p *Plan) checkMembers(ctx context.Context, groups, shareGroups map[string]
 	}
 }
 
-// moveFinishedReaders moves a group to the end of the margin if it has only markers and aborted records left to
-// read (invariant 13). Most clients commit the offset after their last record, so on a transactional topic they
-// stay one below the log end, and the whole margin would show as their lag. lastEnds has the offset after the last
-// restored record of each partition that this run has read.
-func (t *Topic) moveFinishedReaders(lastEnds map[state.PartitionID]kafka.Offset) {
-	place := func(partition client.TopicPartition, offset int64) int64 {
-		lastEnd, read := lastEnds[t.partitionID(partition.Partition)]
-		if read && t.Margin > 0 && kafka.Offset(offset) >= lastEnd {
-			return int64(t.extents[partition.Partition].End)
-		}
-		return offset
-	}
-	for _, offsets := range t.offsets {
-		for partition, position := range offsets {
-			position.Offset = place(partition, position.Offset)
-			offsets[partition] = position
-		}
-	}
-	for _, starts := range t.shareOffsets {
-		for partition, start := range starts {
-			starts[partition] = place(partition, start)
-		}
-	}
-}
-
 // isPastHeldEnd reports whether an offset would skip the next records of a held topic. A consumer that
 // outlives the topic's deletion can commit its old position, say 950, although the restored log ends at
 // 900. It would then miss the first 50 new records.

@@ -73,31 +73,6 @@ func TestARestoredGroupSkipsNoRestoredRecord(t *testing.T) {
 	}
 }
 
-func TestOnlyAGroupThatHasReadAllRecordsMovesPastTheMargin(t *testing.T) {
-	lastRecord := map[state.PartitionID]kafka.Offset{restoretest.OrdersAtPoint: 99}
-	for name, c := range map[string]struct {
-		lastEnds             map[state.PartitionID]kafka.Offset
-		margin, offset, want int64
-	}{
-		"before the last marker":   {lastEnds: lastRecord, margin: 20, offset: 99, want: 120},
-		"before the last record":   {lastEnds: lastRecord, margin: 20, offset: 98, want: 98},
-		"without a margin":         {lastEnds: lastRecord, offset: 99, want: 99},
-		"filled by an earlier run": {margin: 20, offset: 50, want: 50},
-	} {
-		for _, share := range []bool{false, true} {
-			p, orders := newOrdersPlan()
-			p.planOffsets(orders)
-			orders.extents[0].End = 120
-			orders.Margin = c.margin
-			orders.addPosition(groupKey{group: "billing", share: share}, 0, state.Position{Offset: kafka.Offset(c.offset)})
-			orders.moveFinishedReaders(c.lastEnds)
-			if got := orders.position(); got != c.want {
-				t.Errorf("%s: the group gets %d, want %d", name, got, c.want)
-			}
-		}
-	}
-}
-
 func TestWhichOffsetsOfTheTargetAreReplaced(t *testing.T) {
 	for name, c := range map[string]struct {
 		committed int64

@@ -36,9 +36,12 @@ type Options struct {
 	AllowGaps       bool
 	SkipACLs        bool
 	SkipOffsets     bool
+	// AllowExpired restores the topics of an old point although their retention deletes records at once.
+	AllowExpired bool
 	// NewOffsets produces copied records at new offsets, although the target could import them.
 	NewOffsets bool
-	// OffsetMargin, unless nil, is the number of offsets that each partition leaves unused, or EstimatedMargin.
+	// OffsetMargin, unless nil, is the number of offsets that each partition leaves unused, or EstimatedMargin. By
+	// default it is estimated, unless the source has lost nothing or the topic gets another name.
 	OffsetMargin *int64
 	// Replicas, unless zero, and Configs replace those of the backup for each topic.
 	Replicas int

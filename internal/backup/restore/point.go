@@ -208,18 +208,19 @@ func (r *resolution) readLaterPoints(ctx context.Context) error {
 }
 
 func (t *Topic) raiseIssued(p archive.Point, id state.ID) {
-	for number := range p.Topics[id].Partitions {
-		t.issued[number] = max(t.issued[number], archive.IssuedBy(p.Partitions[state.PartitionID{Topic: id, Partition: number}]))
+	for number, issued := range issuedIn(p.Point, id) {
+		t.issued[number] = max(t.issued[number], issued)
 	}
 }
 
 // keepSourceEnds ends each partition where the source's log ends. The source's readers have already seen
-// any truncation, so the higher ends that it once had do not count.
+// any truncation, so the higher ends that it once had do not count. A margin that its log has not reached is kept.
 func (r *resolution) keepSourceEnds() {
 	for _, t := range r.Topics {
+		gaps := gapsIn(r.point.Point, t.id)
 		for number := range int32(t.Partitions) {
 			saved := r.point.Partitions[t.partitionID(number)]
-			t.issued[number] = max(saved.Start, saved.End, saved.Wanted)
+			t.issued[number] = max(saved.Start, saved.End, saved.Wanted, gaps[number].End())
 		}
 	}
 }

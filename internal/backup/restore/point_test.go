@@ -182,14 +182,14 @@ func TestNoOffsetThatALaterPointKnowsIsIssuedAgain(t *testing.T) {
 	} {
 		p := newPlan(b, c.options)
 		p.existing["orders"] = inspect.Topic{ID: kafka.UUID(c.present)}
-		if got := choose(t, p).Topics[0].extents[0]; got.End != c.want || got.RecordsEnd != 1 {
-			t.Errorf("%s: %+v, want the end %d", name, got, c.want)
+		if got := choose(t, p).Topics[0]; got.nextOffset(0) != c.want || got.extents[0].End != 1 {
+			t.Errorf("%s: %+v continues at %d, want %d", name, got.extents[0], got.nextOffset(0), c.want)
 		}
 	}
 	p := newPlan(b, Options{Generation: 1})
 	p.existing["users"] = inspect.Topic{ID: kafka.UUID(choose(t, newPlan(b, Options{})).Topics[1].id)}
-	if got := choose(t, p).Topics[1].extents[0].End; got != 3 {
-		t.Errorf("beside its original, a topic ends at %d", got)
+	if got := choose(t, p).Topics[1].nextOffset(0); got != 3 {
+		t.Errorf("beside its original, a topic continues at %d", got)
 	}
 }
 

@@ -20,8 +20,6 @@ type Promotion struct {
 	Confine func(missing []client.ACL) (allowed []client.ACL, warnings []string)
 	// DrainedShares has the positions of share groups that have finished all records, and so start at the log end.
 	DrainedShares map[state.PositionKey]bool
-	// Continues is set if an earlier run of the promotion may have changed the topics.
-	Continues bool
 	// SourceHasStopped is set if the source is known to have nothing that the point lacks. No schema
 	// id is reserved then, and the plan does not warn of offsets that are issued again.
 	SourceHasStopped bool
@@ -34,8 +32,6 @@ func (p Promotion) Rules() Rules {
 		holdKeys:         []string{kafka.RestoreFollowsKey, kafka.RestoreReadableKey},
 		nameTaken:        "The standby has a topic %s of its own, which a client may have created. Stop its clients and delete it, so that the promotion loads the source's. Or leave it out with --exclude.",
 		recordsAreLoaded: true,
-		// A follower adds no margin. The standby may also still have an older topic under the name.
-		ignoresLogEnds:   !p.Continues,
 		sourceHasStopped: p.SourceHasStopped,
 		cannotGoBack:     true,
 		// A promotion also ends the following, and earlier ones may have taken all topics.

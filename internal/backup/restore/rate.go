@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"time"
@@ -14,10 +15,15 @@ import (
 const (
 	// marginFactor allows for a rate that has risen since the backup's last round.
 	marginFactor = 10
-	// marginStep is the least estimated margin, which is that of an idle topic. Others are multiples of it.
+	// marginStep is the unit of estimated margins.
 	marginStep = 10_000
-	// maxEstimatedMargin is the largest one. One empty batch covers it.
-	maxEstimatedMargin = 1_000_000_000
+	// minEstimatedMargin is the margin of an idle topic. It allows for a burst just before the loss.
+	minEstimatedMargin = 1_000_000
+	// marginWithoutRate is the margin if the backup has no two points that show a rate. It is ten thousand records a
+	// second for more than a day.
+	marginWithoutRate = 1_000_000_000
+	// maxEstimatedMargin is the largest estimate. One empty batch covers it.
+	maxEstimatedMargin = 2_000_000_000
 )
 
 // rateWindows returns the times before a topic's last point over which its rate is measured. The highest rate
@@ -27,7 +33,7 @@ func rateWindows() []time.Duration { return archive.Windows() }
 // marginFor returns the margin for a rate in offsets a second, and the time in which the backup saw none of them.
 func marginFor(rate float64, unseen time.Duration) kafka.Offset {
 	steps := math.Ceil(rate * unseen.Seconds() * marginFactor / marginStep)
-	return kafka.Offset(min(max(steps, 1)*marginStep, maxEstimatedMargin))
+	return kafka.Offset(min(max(steps*marginStep, minEstimatedMargin), maxEstimatedMargin))
 }
 
 // topicIncarnation pairs a topic that is restored with one incarnation of its name.
@@ -38,17 +44,29 @@ type topicIncarnation struct {
 
 // estimateMargins estimates how many offsets the topics have issued after the newest points that have them.
 // Those are not the restore point if the restore goes back in time. Every topic that has had the name since
-// the restore point counts. A point that cannot be read leaves the least margin; findIssued warns of it.
+// the restore point counts. A point that cannot be read shows no rate; findIssued warns of it.
 func (r *resolution) estimateMargins(ctx context.Context, topics []*Topic) (map[*Topic]kafka.Offset, error) {
+	margins := map[*Topic]kafka.Offset{}
+	if r.point.IsOfContinuousBackup() {
+		if err := r.measureMargins(ctx, margins, topics); err != nil {
+			return nil, err
+		}
+	}
+	for _, t := range topics {
+		margins[t] = cmp.Or(margins[t], marginWithoutRate)
+	}
+	return margins, nil
+}
+
+// measureMargins sets the margins of those topics whose rate the backup shows.
+func (r *resolution) measureMargins(ctx context.Context, margins map[*Topic]kafka.Offset, topics []*Topic) error {
 	newest, err := r.archive.Newest(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	incarnations := archive.IncarnationsOf(newest)
-	margins := map[*Topic]kafka.Offset{}
 	byLastPoint := map[int64][]topicIncarnation{}
 	for _, t := range topics {
-		margins[t] = marginStep
 		for _, inc := range incarnations[t.Source] {
 			if inc.LastPoint >= r.Generation {
 				byLastPoint[inc.LastPoint] = append(byLastPoint[inc.LastPoint], topicIncarnation{Incarnation: inc, topic: t})
@@ -61,10 +79,10 @@ func (r *resolution) estimateMargins(ctx context.Context, topics []*Topic) (map[
 			err = r.raiseMargins(ctx, margins, last.Point, byLastPoint[number])
 		}
 		if err != nil && !archive.IsGone(err) {
-			return nil, err
+			return err
 		}
 	}
-	return margins, nil
+	return nil
 }
 
 // raiseMargins raises the margins to the estimates for some incarnations that have the same last point.
@@ -93,15 +111,16 @@ func (r *resolution) raiseMargins(ctx context.Context, margins map[*Topic]kafka.
 }
 
 // largestGrowth returns the most offsets that a partition of a topic has issued between two points. The
-// busiest partition stands for all, because producers move between them.
-func largestGrowth(before, last state.Point, id state.ID) (growth kafka.Offset) {
+// busiest partition stands for all, because producers move between them. The margin of an earlier restore does not count.
+func largestGrowth(before, last state.Point, id state.ID) (growth int64) {
 	_, known := before.Topics[id]
 	if _, restored := archive.OriginOf(kafka.UUID(id)); restored && !known {
 		return 0 // its offsets are those of the original
 	}
+	gaps := gapsIn(last, id)
 	for number := range last.Topics[id].Partitions {
 		partition := state.PartitionID{Topic: id, Partition: number}
-		growth = max(growth, archive.IssuedBy(last.Partitions[partition])-archive.IssuedBy(before.Partitions[partition]))
+		growth = max(growth, gaps[number].Count(archive.IssuedBy(before.Partitions[partition]), archive.IssuedBy(last.Partitions[partition])))
 	}
 	return growth
 }

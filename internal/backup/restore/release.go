@@ -37,8 +37,11 @@ func (e *execution) finish(ctx context.Context, t *Topic) error {
 	return e.storePhase(ctx, t, progress.Done)
 }
 
-// release opens a topic to its clients.
+// openTopic opens a held topic to its clients.
 func (e *execution) openTopic(ctx context.Context, t *Topic) error {
 	e.options.Progress("opening %s", t.Name)
+	if err := storeImportEnds(ctx, e.options.Cluster.Admin, t); err != nil {
+		return err
+	}
 	return e.resetKeys(ctx, t, append([]string{importer.TopicKey}, e.options.Rules.holdKeys...)...)
 }

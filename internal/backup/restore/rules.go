@@ -16,8 +16,6 @@ type Rules struct {
 	nameTaken string
 	// recordsAreLoaded is set if the target has nearly all records, so that their size and age are not measured.
 	recordsAreLoaded bool
-	// ignoresLogEnds is set if the log ends of held topics cannot have a margin that must be kept.
-	ignoresLogEnds bool
 	// sourceHasStopped is set if the source is known to have nothing that the point lacks.
 	sourceHasStopped bool
 	// cannotGoBack is set if an earlier point is no remedy.

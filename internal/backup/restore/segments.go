@@ -86,7 +86,7 @@ func (p *Plan) planPartitions(ctx context.Context, t *Topic) error {
 	}
 	t.progress.Digest = digestOf(content)
 	if expired > 0 {
-		t.warnOfExpiry(fmt.Sprintf("%d of %d segments are", expired, t.Segments))
+		reportExpiry(p, t, fmt.Sprintf("%d of %d segments are", expired, t.Segments))
 	}
 	return nil
 }

@@ -52,7 +52,7 @@ type Topic struct {
 	Records int64 `json:"recordCount"`
 	// Missing counts the offsets below the restore point that are not restored, as far as they are known.
 	Missing int64 `json:"missingOffsets"`
-	// Margin is how many offsets above the highest known end stay unused, in the partition that has the most.
+	// Margin is how many offsets above the highest known end stay unused in each partition.
 	Margin int64 `json:"offsetMargin"`
 	// Phase is how far an earlier run came, or empty.
 	Phase progress.Phase `json:"phase,omitempty"`
@@ -74,8 +74,6 @@ type Topic struct {
 	// has a topic of this name, or zero.
 	issued    map[int32]kafka.Offset
 	lastPoint int64
-	// margins has the margin of each partition that gets one.
-	margins map[int32]kafka.Offset
 	// extents are empty if the topic cannot be restored.
 	extents []progress.Extent
 	offsets map[string]client.Offsets
@@ -271,10 +269,6 @@ func (p *Plan) expiry(t *Topic) kafka.TimestampMs {
 		return 0
 	}
 	return max(0, time.Now().UnixMilli()-retention)
-}
-
-func (t *Topic) warnOfExpiry(subject string) {
-	t.Warn("Topic %s: %s older than retention.ms, and the brokers will delete such records at once. --config retention.ms=-1 keeps them.", t.Name, subject)
 }
 
 // maxRegistrationAge is well below the day for which brokers spare the segments of a restore.

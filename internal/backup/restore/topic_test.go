@@ -171,7 +171,7 @@ func TestACopiedTopicLosesItsTieringOnlyIfTheTargetHasNone(t *testing.T) {
 	}
 }
 
-func TestThePlanWarnsOfRecordsThatWouldExpireAtOnce(t *testing.T) {
+func TestThePlanRefusesRecordsThatWouldExpireAtOnce(t *testing.T) {
 	old := restoretest.Second(0).UnixMilli()
 	for name, c := range map[string]struct {
 		policy, retention string
@@ -188,8 +188,8 @@ func TestThePlanWarnsOfRecordsThatWouldExpireAtOnce(t *testing.T) {
 		p, orders := newOrdersPlan()
 		p.defaults = map[string]string{"cleanup.policy": c.policy, "retention.ms": c.retention}
 		p.checkOldest(orders, c.oldest)
-		if (len(orders.Warnings) > 0) != c.want {
-			t.Errorf("%s: %q", name, orders.Warnings)
+		if (len(orders.Problems) > 0) != c.want || len(orders.Warnings) > 0 {
+			t.Errorf("%s: %+v", name, orders.Findings)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -22,7 +23,7 @@ func (t *Topic) unusedOffsets() offsetgap.Topic {
 		for _, lost := range t.skipped.lost[int32(number)] {
 			kept = kept.With(offsetgap.Range{First: max(lost.From, extent.LogStart), End: lost.To})
 		}
-		gaps[int32(number)] = kept.With(offsetgap.Range{First: extent.RecordsEnd, End: extent.End})
+		gaps[int32(number)] = kept.With(offsetgap.Range{First: extent.RecordsEnd, End: t.nextOffset(int32(number))})
 	}
 	return gaps
 }
@@ -64,6 +65,24 @@ func (e *execution) storeUnusedOffsets(ctx context.Context, t *Topic) error {
 		return nil
 	}
 	return fmt.Errorf("record its unused offsets: %w", err)
+}
+
+// endsAtATime is how many partitions get their ends with one request. The controller limits its records.
+const endsAtATime = 1000
+
+// storeImportEnds records for the brokers where the imported records of a held topic end, and where new ones begin.
+func storeImportEnds(ctx context.Context, admin *client.Admin, t *Topic) error {
+	var changes []client.ConfigChange
+	for number, extent := range t.extents {
+		end := offsetgap.End{Records: extent.RecordsEnd, Next: t.nextOffset(int32(number))}
+		changes = append(changes, client.Set(kafka.RestoreEndKey(int32(number)), end.Encode()))
+	}
+	for some := range slices.Chunk(changes, endsAtATime) {
+		if err := admin.AlterConfigs(ctx, client.ConfigChanges{client.TopicConfigs(t.Name): some}); err != nil {
+			return fmt.Errorf("record the ends of its restored records: %w", err)
+		}
+	}
+	return nil
 }
 
 // targetID returns the id of a topic that this run or an earlier one has created.

@@ -16,7 +16,6 @@ import (
 	"barnabas/internal/backup/restore/archive"
 	"barnabas/internal/backup/standby/savedpoint"
 	"barnabas/internal/backup/state"
-	"barnabas/internal/base/ptr"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/remotelog/bucket"
 )
@@ -262,11 +261,12 @@ func newPromotionAs(ctx context.Context, o PromotionOptions, saved *savedState, 
 
 // checkMargin refuses a request for another margin than that of the promotion which it continues or repeats.
 func (p *promotion) checkMargin() error {
-	if p.OffsetMargin == nil || *p.OffsetMargin == ptr.Value(p.record.OffsetMargin) {
+	recorded := p.record.OffsetMargin
+	if p.OffsetMargin == nil || (recorded != nil && *p.OffsetMargin == *recorded) {
 		return nil
 	}
-	return errors.New("this promotion has begun with another offset margin, or with none, and an open topic cannot get one. " +
-		"Omit --offset-margin, and set the offsets that readers store outside Kafka back to the ends of the promoted topics")
+	return errors.New("this promotion has begun with another offset margin, or without --offset-margin, and that of an open topic cannot change. " +
+		"Omit the option. If the topics have no margin, set the offsets that readers store outside Kafka back to their promoted ends")
 }
 
 func (p *promotion) isFinished() bool { return !p.record.Finished.IsZero() }

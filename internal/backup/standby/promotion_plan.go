@@ -216,7 +216,7 @@ func (p *promotion) describeStandby(of part, point state.Point) restore.Promotio
 		return (p.saved.omitsACL(acl) || isRevoked) && !isOfThisPromotion
 	}
 	return restore.Promotion{Topics: topics, Deleted: p.keptDeleted, Omits: omits, Confine: promotionACLScope(p.saved, p.topics, point, of.selects).confine,
-		DrainedShares: p.drainedShares, Continues: p.continues, SourceHasStopped: p.record.Planned}
+		DrainedShares: p.drainedShares, SourceHasStopped: p.record.Planned}
 }
 
 // describeWindow states the window of loss after a disaster.

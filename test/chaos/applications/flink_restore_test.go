@@ -23,13 +23,13 @@ const (
 )
 
 func TestFlinkSkipsNothingAfterARestoreWithAMargin(t *testing.T) {
-	d := runFlinkThroughRestore(t, "--offset-margin", "auto")
+	d := runFlinkThroughRestore(t)
 	d.expectPromisesKept()
 }
 
 // This shows that the job does continue from its checkpoint, so that it is the margin that protects it.
 func TestFlinkSkipsNewRecordsAfterARestoreWithoutAMargin(t *testing.T) {
-	d := runFlinkThroughRestore(t)
+	d := runFlinkThroughRestore(t, "--offset-margin", "0")
 	d.awaitInputCommitted()
 	var want anomalies
 	for i := range lostRecords {

@@ -39,7 +39,7 @@ func TestAMarginCannotBeAddedToAFinishedRestore(t *testing.T) {
 	s.write("orders", "bad")
 	s.copyAll()
 	s.deleteTopic("orders")
-	s.restore(s, line, 0, "use --group with its name and --generation 1")
+	s.restore(s, line+" --offset-margin 0", 0, "use --group with its name and --generation 1")
 	s.restore(s, line+" --offset-margin auto", 1, "without a sufficient offset margin, which cannot be added: orders.")
 
 	s.deleteTopic("orders")

@@ -38,7 +38,7 @@ func promoteCommand() command {
 			{Name: "execute", Help: "Run the plan. Without it, the command only prints the plan."},
 			{Name: "topic", Argument: options.Required, Many: true, Value: "topic", Help: "Promote only this topic, with the offsets of its groups. May be repeated. The other topics are still followed."},
 			{Name: "exclude", Argument: options.Required, Many: true, Value: "topic", Help: "Do not promote these topics, separated by commas. May be repeated."},
-			{Name: "offset-margin", Argument: options.Required, Value: "auto or offsets", Help: "Without --source: how many offsets each partition leaves unused, as in a restore. The default is none."},
+			{Name: "offset-margin", Argument: options.Required, Value: "auto or offsets", Help: "Without --source: how many offsets each partition leaves unused, as in a restore. The default is auto, and 0 turns it off."},
 			{Name: "replication-factor", Argument: options.Required, Value: "replicas", Help: "The replication factor of the topics that the standby does not have yet. The default is that of barnabas standby."},
 			{Name: "allow-gaps", Help: "Promote a partition although objects of the backup that it still needs are missing or damaged. Each lost range is a LOSS."},
 			{Name: "skip-acls", Help: "Change no ACLs, although clients may then read what they could not before."},

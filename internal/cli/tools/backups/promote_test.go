@@ -280,13 +280,15 @@ func TestOnlyAPromotionAfterADisasterSkipsOffsetsAndSchemaIDs(t *testing.T) {
 	source.copyAll()
 	for _, c := range []struct {
 		options string
-		end     int64
+		next    int64
 		nextID  int
-	}{{options: source.asSource(), end: 1, nextID: 2}, {options: "--source-lost --offset-margin 500", end: 501, nextID: 1002}} {
+	}{{options: source.asSource(), next: 1, nextID: 2}, {options: "--source-lost --offset-margin 500", next: 501, nextID: 1002}} {
 		target := startPlainSite(t)
 		target.follow(source)
 		target.promote(source, c.options+" --execute", 0)
-		target.wantRange("orders", 0, c.end)
+		target.wantRange("orders", 0, 1)
+		target.write("orders", "b")
+		target.wantRange("orders", 0, c.next+1)
 		registry, stop := registrytest.Start(t, target.node.Addr())
 		if id := registerSchema(t, registry, "second", "long"); id != c.nextID {
 			t.Errorf("%s: the next schema id is %d, want %d", c.options, id, c.nextID)

@@ -39,7 +39,8 @@ func restoreCommand() command {
 			{Name: "config", Argument: options.Required, Many: true, Value: "name=value", Help: "A configuration for every restored topic. May be repeated."},
 			{Name: "skip-acls", Help: "Restore no ACLs, although clients may then read what they could not before."},
 			{Name: "skip-offsets", Help: "Restore no committed offsets and no start offsets of share groups."},
-			{Name: "offset-margin", Argument: options.Required, Value: "auto or offsets", Help: "How many offsets each partition leaves unused above its highest known end, so that readers which store their own skip no new record. auto estimates it from the topic's rate. The default is none."},
+			{Name: "offset-margin", Argument: options.Required, Value: "auto or offsets", Help: "How many offsets each partition leaves unused above its highest known end, so that readers which store their own skip no new record. The default is auto, which estimates it from the topic's rate. 0 turns it off."},
+			{Name: "allow-expired", Help: "Restore from an old point although a topic's retention.ms then deletes its records at once."},
 			{Name: "new-offsets", Help: "Produce the records at new offsets, as into Apache Kafka. This needs no ALTER on the cluster."},
 			parallelismOption(),
 		},
@@ -52,7 +53,7 @@ func prepareRestore(set *options.Set) (func(*session) (int, error), error) {
 		return prepareGroupRestore(set)
 	}
 	o := restore.Options{Topics: tool.SortedSet(set.All("topic")), Exclude: tool.SplitList(strings.Join(set.All("exclude"), ","), ","), As: set.Get("as"), History: tiered.History(set.Get("history")),
-		AllowGaps: set.Has("allow-gaps"), SkipACLs: set.Has("skip-acls"), SkipOffsets: set.Has("skip-offsets"), NewOffsets: set.Has("new-offsets")}
+		AllowGaps: set.Has("allow-gaps"), AllowExpired: set.Has("allow-expired"), SkipACLs: set.Has("skip-acls"), SkipOffsets: set.Has("skip-offsets"), NewOffsets: set.Has("new-offsets")}
 	err := errors.Join(tool.MissingArgument(set, "from"), tool.Excludes(set, "topic", "exclude"), tool.Excludes(set, "at", "generation"),
 		readTime(set, &o), readNumbers(set, &o), readNames(set, &o), readMargin(set, &o))
 	return func(s *session) (int, error) { return runRestore(s, set, o) }, err

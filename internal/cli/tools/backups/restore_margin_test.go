@@ -62,13 +62,12 @@ func TestAReaderWithItsOwnOffsetSkipsNoNewRecord(t *testing.T) {
 	s.deleteTopic("orders")
 	s.copyAll()
 
-	if out := s.restore(s, "--topic orders", 0, "issued again in these topics: orders.", "--offset-margin auto"); strings.Contains(out, "offset margin") {
-		t.Errorf("the plan has a margin that nobody asked for:\n%s", out)
-	}
-	s.restore(s, "--topic orders --execute --offset-margin auto", 0, "offset margin 10000", "Up to 10000 unused offsets", "have read a new record: behind.")
+	s.restore(s, "--topic orders --offset-margin 0", 0, "issued again in these topics: orders.")
+	s.restore(s, "--topic orders --execute", 0, "offset margin 1000000000", "Up to 1000000000 unused offsets", "have read a new record: behind.", "requires consecutive offsets")
+	s.wantRange("orders", 0, 2)
 	s.wantOffset("behind", "orders", 1)
-	s.wantOffset("finished", "orders", 10_002)
-	s.wantStarts("workers", "orders-0:10002")
+	s.wantOffset("finished", "orders", 2)
+	s.wantStarts("workers", "orders-0:2")
 	s.write("orders", "x", "y", "z")
 	var keys []string
 	check(t, s.Read(t.Context(), rangeFrom(s, "orders", stored), func(r *client.Record) error {
@@ -81,24 +80,7 @@ func TestAReaderWithItsOwnOffsetSkipsNoNewRecord(t *testing.T) {
 	if out := s.restore(s, "--topic orders --execute", 0, "restored already"); strings.Contains(out, "margin") {
 		t.Errorf("a finished restore plans a margin:\n%s", out)
 	}
-	s.wantRange("orders", 0, 10_005)
-}
-
-func TestAGroupWithOnlyMarkersLeftIsPlacedAtTheEnd(t *testing.T) {
-	t.Parallel()
-	old := startPlainSite(t)
-	old.create("orders", 1)
-	txn := old.producer(client.Properties{"transactional.id": "x"})
-	check(t, txn.InitTransactions(t.Context()))
-	check(t, txn.InTransaction(t.Context(), func() error { old.send(txn, "orders", "a", "b"); return nil }))
-	testwait.Until(t, "the marker", func() bool { return rangeFrom(old, "orders", 0)[client.TopicPartition{Topic: "orders"}].End == 3 })
-	old.commit("behind", "orders", 1)
-	old.commit("finished", "orders", 2)
-	old.copyAll()
-	s := startPlainSite(t)
-	s.restore(old, "--execute --offset-margin auto", 0)
-	s.wantOffset("behind", "orders", 1)
-	s.wantOffset("finished", "orders", 10_003)
+	s.wantRange("orders", 0, 1_000_000_005)
 }
 
 func TestTheMarginFollowsTheRateAndTheUnseenTime(t *testing.T) {
@@ -112,9 +94,9 @@ func TestTheMarginFollowsTheRateAndTheUnseenTime(t *testing.T) {
 	s := startPlainSite(t)
 	// The newest point counts, also if an older one is restored.
 	for _, line := range []string{"", fmt.Sprint("--generation ", first.Number)} {
-		got := s.plannedMargins(old, line+" --offset-margin auto", 0)
+		got := s.plannedMargins(old, line, 0)
 		most := int64(time.Since(began).Seconds()+1) * 10_000
-		if got["orders"] < 36_000_000 || got["orders"] > most || got["quiet"] != 10_000 {
+		if got["orders"] < 36_000_000 || got["orders"] > most || got["quiet"] != 1_000_000 {
 			t.Errorf("%q: after an hour at 1,000 offsets a second, the margins are %v", line, got)
 		}
 	}
@@ -124,17 +106,17 @@ func TestTheMarginFollowsTheRateAndTheUnseenTime(t *testing.T) {
 		delete(point.Topics, id)
 		delete(point.Partitions, state.PartitionID{Topic: id})
 		delete(point.Partitions, state.PartitionID{Topic: id, Partition: 1})
-		point.Deleted[id] = state.Deleted{Name: "orders", LastPoint: point.Number, Noticed: began.Add(12 * time.Second)}
+		point.Deleted[id] = state.Deleted{Name: "orders", LastPoint: point.Number, Noticed: began.Add(120 * time.Second)}
 	})
-	for line, want := range map[string]int64{"": 0, " --offset-margin auto": 120_000, " --offset-margin 7": 7, " --offset-margin 0": 0, " --new-offsets": 0} {
-		if got := s.plannedMargins(old, "--topic orders"+line, 0); got["orders"] != want {
-			t.Errorf("%q: for a deletion after 12 seconds, the margins are %v, want %d", line, got, want)
+	for line, want := range map[string]int64{"": 1_200_000, " --offset-margin auto": 1_200_000, " --offset-margin 7": 7, " --offset-margin 0": 0, " --new-offsets": 0} {
+		if got := s.plannedMargins(old, "--topic orders"+line, 2); got["orders"] != want {
+			t.Errorf("%q: for a deletion after 120 seconds, the margins are %v, want %d", line, got, want)
 		}
 	}
 	s.restore(old, "--offset-margin -1", 1, "--offset-margin must be auto, or a number")
 }
 
-func TestAContinuedRestoreKeepsItsMargin(t *testing.T) {
+func TestAContinuedRestoreTakesTheMarginOfItsLastRun(t *testing.T) {
 	t.Parallel()
 	old := startPlainSite(t)
 	old.create("orders", 1)
@@ -148,8 +130,10 @@ func TestAContinuedRestoreKeepsItsMargin(t *testing.T) {
 	s.restore(old, "--execute --offset-margin auto", 1, "it has members")
 	check(t, member.Close())
 	s.restore(old, "--execute --offset-margin 50000", 0, "continues an earlier run")
-	s.wantRange("orders", 0, 10_001)
-	s.wantOffset("finished", "orders", 10_001)
+	s.wantRange("orders", 0, 1)
+	s.wantOffset("finished", "orders", 1)
+	s.write("orders", "b")
+	s.wantRange("orders", 0, 50_002)
 }
 
 func TestSomeTopicsGetNoMargin(t *testing.T) {
@@ -166,8 +150,8 @@ func TestSomeTopicsGetNoMargin(t *testing.T) {
 		point.Topics[id] = topic
 	})
 	s := startPlainSite(t)
-	const want = "map[_schemas:0 app-counts-changelog:0 app-counts-repartition:0 audit-changelog:10000 orders:10000]"
-	if got := fmt.Sprint(s.plannedMargins(old, "--offset-margin auto", 0)); got != want {
+	const want = "map[_schemas:0 app-counts-changelog:0 app-counts-repartition:0 audit-changelog:1000000 orders:1000000]"
+	if got := fmt.Sprint(s.plannedMargins(old, "", 0)); got != want {
 		t.Errorf("the margins are %s", got)
 	}
 	for line, want := range map[string]int64{"": 0, " --offset-margin 5": 5} {
@@ -181,11 +165,12 @@ func TestSomeTopicsGetNoMargin(t *testing.T) {
 	periodic.write("clicks", "a")
 	periodic.commit("behind", "clicks", 0)
 	periodic.addTieredPoint()
-	s.restore(periodic, "", 2, "issued again in these topics: clicks.", "give --offset-margin a number")
-	s.restore(periodic, "--offset-margin auto", 1, "needs a point of barnabas backup")
+	s.restore(periodic, "", 2, "offset margin 1000000000")
 	s.restore(periodic, "--execute --offset-margin 500", 2)
-	s.wantRange("clicks", 1, 501)
-	s.wantOffset("behind", "clicks", 501)
+	s.wantRange("clicks", 1, 1)
+	s.wantOffset("behind", "clicks", 1)
+	s.write("clicks", "b")
+	s.wantRange("clicks", 1, 502)
 }
 
 func TestAnOldConsumerGetsPastAMarginInRemoteStorage(t *testing.T) {

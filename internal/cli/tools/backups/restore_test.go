@@ -530,7 +530,7 @@ func TestAMoreOpenTargetIsReported(t *testing.T) {
 // Barnabas 0.4 lists level 1, and 0.5 the levels 1 to 3.
 func TestOnlyABrokerOfTheCurrentLevelImports(t *testing.T) {
 	t.Parallel()
-	for level, want := range map[int16]bool{1: false, 3: true} {
+	for level, want := range map[int16]error{1: importer.ErrOldNodes, 3: importer.ErrOldNodes, 4: nil} {
 		listener := tooltest.Listen(t)
 		port := int32(listener.Addr().(*net.TCPAddr).Port)
 		features := []kmsg.ApiVersionsResponseSupportedFeature{{Name: kafka.FeatureImport, MinVersion: 1, MaxVersion: level}}
@@ -546,8 +546,8 @@ func TestOnlyABrokerOfTheCurrentLevelImports(t *testing.T) {
 		target := tool.Target{Servers: listener.Addr().String()}
 		admin := must(tool.OpenAdmin(tool.IO{Context: t.Context(), Stderr: t.Output()}, target))
 		t.Cleanup(admin.Done)
-		if got := must(importer.Supported(t.Context(), must(clusterOf(admin, target)))); got != want {
-			t.Errorf("a broker of level %d imports: %t", level, got)
+		if got, err := importer.Supported(t.Context(), must(clusterOf(admin, target))); got != (want == nil) || !errors.Is(err, want) {
+			t.Errorf("a broker of level %d imports: %t, %v", level, got, err)
 		}
 	}
 }

@@ -241,9 +241,8 @@ func TestAPromotionOffersADeletedTopicWhoseNameWasUsedAgain(t *testing.T) {
 	target.promote(source, "--source-lost", 2, "2 of the cluster's 2 topics were deleted")
 	target.promote(source, "--source-lost --topic accident", 0, "--topic accident --deleted")
 	target.promote(source, "--deleted --topic accident --execute", 0)
-	if output := target.promote(source, "--source-lost --topic intended --topic unused --execute", 0, "replaces it by the new one"); strings.Contains(output, ", offset margin") {
-		t.Errorf("the plan takes the old topic's end for a margin:\n%s", output)
-	}
+	target.promote(source, "--source-lost --topic intended --topic unused --execute", 0, "replaces it by the new one")
+	target.wantRange("intended", 0, 1)
 	target.wantRecords("accident", "0:old")
 	target.wantRecords("intended", "0:new")
 	target.wantRecords("unused", "0:new")

@@ -41,13 +41,15 @@ func TestGapsOfEveryRestoreAreNotCounted(t *testing.T) {
 	s.createKnown("orders", 1)
 	s.createKnown("other", 1) // The backup recognizes its cluster by a topic that stays.
 	s.goBack("orders")
-	if end := s.wantCount("orders", 1); end < 3 {
-		t.Fatalf("the topic ends at %d, without a gap", end)
+	if end := s.wantCount("orders", 1); end != 1 {
+		t.Fatalf("the topic ends at %d, and not with its restored record", end)
 	}
 	source := must(s.Topic(t.Context(), "orders")).ID
 	good := s.goBack("orders")
 	s.write("orders", "new")
-	s.wantCount("orders", 3)
+	if end := s.wantCount("orders", 3); end < 7 {
+		t.Fatalf("the topic ends at %d, without its gaps", end)
+	}
 	s.restore(s, "--topic orders --as copy -o json"+at(good), 0, `"recordCount": 2`)
 
 	texts := must(adminops.DescribeGaps(t.Context(), s.Conn.Any, []string{"orders"}))
