@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"barnabas/internal/backup/importer"
@@ -30,7 +31,7 @@ func (e *StoreError) Error() string { return "--from: " + e.Err.Error() }
 func (e *StoreError) Unwrap() error { return e.Err }
 
 // CompleteWithoutBackup returns the time at which the window of loss of a promotion without the backup would begin.
-// It returns ErrNoSavedPoint if there can be no such promotion.
+// It is zero if the standby has never been complete. The error is ErrNoSavedPoint if no follower has saved a point.
 func CompleteWithoutBackup(ctx context.Context, o PromotionOptions) (time.Time, error) {
 	o.Backup = nil
 	o.Source = nil
@@ -42,8 +43,11 @@ func CompleteWithoutBackup(ctx context.Context, o PromotionOptions) (time.Time, 
 		return time.Time{}, errors.New("the promotion has ended")
 	}
 	point, err := p.pointOf(ctx, p.record.Parts[0])
-	if err != nil || len(point.Lacks) == 0 {
-		return point.Began, err
+	if err != nil || !p.view.IsLoaded(point) {
+		return time.Time{}, err
+	}
+	if len(point.Lacks) == 0 {
+		return point.Began, nil
 	}
 	return p.points.LastComplete(ctx, point.Header)
 }
@@ -72,6 +76,9 @@ func readSavedPoint(ctx context.Context, p *promotion, writer *session) (err err
 		return ErrNoSavedPoint
 	}
 	selected := part{Topics: p.Topics, Exclude: p.Exclude}
+	if p.isWhole() {
+		selected.Exclude = slices.AppendSeq(slices.Clone(p.Exclude), p.saved.promotedByName)
+	}
 	p.view = log.View(selected.selects)
 	if !p.continues || !p.record.WithoutBackup {
 		logEnds, err := readLogEnds(ctx, p.Cluster, p.topics, selected)

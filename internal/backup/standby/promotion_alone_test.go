@@ -186,6 +186,24 @@ func TestAPartitionThatIsLoadedAgainGetsThePositionsOfItsNewHistory(t *testing.T
 	}
 }
 
+func TestTheLossOfAnEarlierPromotionIsNotThatOfTheRest(t *testing.T) {
+	t.Parallel()
+	p := startPair(t)
+	id := p.source.CreateTopic("damaged", 1)[0]
+	p.appendBatches(p.source.CreateTopic("fine", 1)[0], 1)
+	p.backUp()
+	p.appendBatches(id, 1)
+	p.backUpAndLose()
+	p.followWithStatus()
+	o := p.optionsWithoutBackup()
+	if complete := must(CompleteWithoutBackup(t.Context(), o)); !complete.IsZero() {
+		t.Errorf("the standby is complete up to %v", complete)
+	}
+	o.Topics = []string{"damaged"}
+	wantText(t, "the losses", must(Promote(t.Context(), o)).Losses, "0 to 1 of damaged-0")
+	wantText(t, "the losses of the rest", must(PlanPromotion(t.Context(), p.optionsWithoutBackup())).Losses, "")
+}
+
 func TestTheMarginIsTheSameWithoutTheBackup(t *testing.T) {
 	t.Parallel()
 	p := startPair(t)
@@ -202,7 +220,9 @@ func TestTheMarginIsTheSameWithoutTheBackup(t *testing.T) {
 		return must(PlanPromotion(t.Context(), o)).Restores[0].Topics[0].Margin
 	}
 	// The margin grows with the age of the point.
-	before, alone, after := margin(p.promotionOptions(Selection{})), margin(p.optionsWithoutBackup()), margin(p.promotionOptions(Selection{}))
+	before := margin(p.promotionOptions(Selection{}))
+	alone := margin(p.optionsWithoutBackup())
+	after := margin(p.promotionOptions(Selection{}))
 	if before < 40_000_000 || alone < before || alone > after {
 		t.Errorf("the margin is %d, and with the backup from %d to %d", alone, before, after)
 	}

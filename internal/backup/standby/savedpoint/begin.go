@@ -44,11 +44,14 @@ func (l *Log) Begin(ctx context.Context, backup *journal.Reader, point state.Poi
 	}
 	b.forgetTopics()
 	b.addPartitions()
+	b.addReaders()
 	var err error
-	if b.samples, err = l.nextSamples(ctx, points, point); err != nil {
+	b.samples, err = l.nextSamples(ctx, points, point)
+	if err != nil {
 		return err
 	}
-	if b.Complete, err = l.lastComplete(ctx, points, point.Header); err != nil {
+	b.Complete, err = l.lastComplete(ctx, points, point.Header)
+	if err != nil {
 		return err
 	}
 	settings := *point.State
@@ -245,6 +248,26 @@ func (b *beginning) addPartitions() {
 				b.positions[key] = position
 			}
 		}
+	}
+}
+
+// addReaders saves the point's new positions as unknown ones. If the round stays unfinished, a promotion then starts
+// such a group where it skips nothing. Without any position, a group with auto.offset.reset=latest would skip all
+// that the standby has.
+func (b *beginning) addReaders() {
+	added := map[state.PositionKey]state.Position{}
+	for key := range b.point.Positions {
+		if _, saved := b.positions[key]; saved {
+			continue
+		}
+		_, isKept := b.goals[key.Topic]
+		if _, isFrozen := b.frozen[key.Topic]; isKept && !isFrozen {
+			added[key] = state.Position{Offset: state.NoStart}
+		}
+	}
+	if len(added) > 0 {
+		maps.Copy(added, b.positions)
+		b.positions = added
 	}
 }
 

@@ -59,6 +59,16 @@ func (v *View) FitBegun(logEnds map[state.PartitionID]kafka.Offset) {
 	}
 }
 
+// IsLoaded reports whether the selected topics of a point have all records from before the time when it began.
+func (v *View) IsLoaded(p state.Point) bool {
+	for id, has := range p.Partitions {
+		if v.isPromoted(p, id.Topic) && v.completeSince(id).IsZero() && max(has.Start, has.End) < v.goalOf(id).End {
+			return false
+		}
+	}
+	return true
+}
+
 // Losses says what the selected topics of a point lack, compared with that point in the backup (invariant 5).
 func (v *View) Losses(p state.Point) (losses []string) {
 	var recent, old, cut, replaced, ahead []string
@@ -86,6 +96,8 @@ func (v *View) Losses(p state.Point) (losses []string) {
 			if l.Imported > 0 && !l.Since.IsZero() {
 				ahead = append(ahead, name)
 			}
+		case l.TailIsCut && l.Since.IsZero():
+			cut = append(cut, lacked+" (which can be older than the window of loss)")
 		case l.TailIsCut:
 			cut = append(cut, lacked)
 		case v.completeSince(id).IsZero():

@@ -73,10 +73,9 @@ func (c *contents) nextSamples(ctx context.Context, points archive.Points, point
 		if !hasUsed || then.Sub(used.Until) > window+state.MaxPause {
 			earlier, err := points.Before(ctx, point, window)
 			if archive.IsGone(err) {
-				// The oldest point that the standby knows takes its place.
-				earlier, err = point, nil
-			}
-			if err != nil {
+				// A restore too measures no rate over this window.
+				earlier = point
+			} else if err != nil {
 				return nil, err
 			}
 			used = sampleOf(earlier)

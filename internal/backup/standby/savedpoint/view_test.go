@@ -79,7 +79,7 @@ func TestATailAboveALimitIsALossUntilItsTransactionEnds(t *testing.T) {
 	grow(ids[1], 1)
 	f.follow()
 	view := f.log.View(all)
-	wantLosses(t, view, view.Newest(), "lacks the offsets 6 to 7 of orders-0, which")
+	wantLosses(t, view, view.Newest(), "lacks the offsets 6 to 7 of orders-0 (which can be older than the window of loss), which")
 	if p := view.Newest().Partitions[ids[0]]; p.End != 6 || p.Issued != 8 || p.Missing() != 0 {
 		t.Errorf("the partition is %+v", p)
 	}
@@ -88,7 +88,7 @@ func TestATailAboveALimitIsALossUntilItsTransactionEnds(t *testing.T) {
 	grow(ids[1], 1)
 	f.follow()
 	view = f.log.View(all)
-	wantLosses(t, view, view.Newest(), "6 to 7 of orders-0, 4 to 5 of orders-1, which")
+	wantLosses(t, view, view.Newest(), "6 to 7 of orders-0 (which can be older than the window of loss), 4 to 5 of orders-1")
 
 	for _, id := range ids {
 		f.source.EndTransaction(id, 7, record.EndTxnMarker{Commit: true})
@@ -182,6 +182,28 @@ func TestThePartitionsAreFittedToTheLogEnds(t *testing.T) {
 	f.backUp(time.Minute)
 	f.begin()
 	fit((*View).Fit, 4, 4, false, "lacks records at the offsets 4 to 7")
+}
+
+func TestAnUnfinishedRoundLeavesANewGroupAnUnknownPosition(t *testing.T) {
+	t.Parallel()
+	f := start(t)
+	id := f.source.CreateTopic("orders", 1)[0]
+	f.source.Append(id, journaltest.Plain)
+	f.backUp(time.Minute)
+	f.begin()
+	if view := f.log.View(all); view.IsLoaded(view.Newest()) {
+		t.Error("the standby counts as loaded during its first round")
+	}
+	f.follow()
+	key := state.PositionKey{Group: "new", Topic: id.Topic}
+	f.source.Other.Positions[key] = state.Position{Offset: 2}
+	f.source.Append(id, journaltest.Plain)
+	f.backUp(time.Minute)
+	f.begin()
+	view := f.log.View(all)
+	if p := view.Newest(); p.Positions[key].Offset != state.NoStart || !view.IsLoaded(p) {
+		t.Errorf("the point is %s", describe(p))
+	}
 }
 
 func TestASampleIsOneToAboutTwoWindowsOld(t *testing.T) {
