@@ -43,9 +43,9 @@ func (b *Broker) consumerGroupHeartbeat(c *call) {
 	allowed := func(topic string) bool {
 		return b.Authorizer.Allows(client, kmsg.ACLOperationDescribe, kmsg.ACLResourceTypeTopic, topic)
 	}
-	b.withGroup(req.Group, func(core *group.Core, now time.Time) machine.Decision {
+	b.withMemberGroup(req.Group, req.MemberEpoch, func(core *group.Core, now time.Time) machine.Decision {
 		return core.ConsumerHeartbeat(now, from, req, allowed, func(resp *kmsg.ConsumerGroupHeartbeatResponse) { c.ReplyMessage(resp) })
-	}, func(code kafka.ErrorCode) { refuse(code, "") })
+	}, refuse)
 }
 
 const textUnsupportedVersion = "The version of API is not supported."

@@ -34,12 +34,21 @@ func (b *Broker) deleteGroups(c *call) {
 		resp.Groups = append(answers, refused...)
 		c.ReplyMessage(resp)
 	})
+	fromImporter := c.isFromImporter()
 	for i, id := range asked {
 		answer := func(code kafka.ErrorCode) {
 			answers[i] = deletion(id, code)
 			all.done()
 		}
-		b.withGroup(id, func(core *group.Core, _ time.Time) machine.Decision {
+		b.withGroup(id, func(core *group.Core, now time.Time) machine.Decision {
+			if code, text := deletionRefusal(b.Image(), id, fromImporter); code != kafka.ErrNone {
+				answers[i] = kmsg.DeleteGroupsResponseGroup{Group: id, ErrorCode: int16(code), ErrorMessage: text}
+				all.done()
+				return machine.Decision{}
+			}
+			if fromImporter {
+				core.ExpireMembers(now, id) // The importer repeats the request until they are gone.
+			}
 			if core.IsShare(id) {
 				b.ShareOffsets.DeleteGroup(id, answer)
 				return machine.Decision{}

@@ -31,6 +31,7 @@
 //	brokerloggers.go           levels of this node's loggers
 //	groups.go                  which coordinator a group has
 //	sharegroupstate.go         the five requests to the share coordinator
+//	standbygroups.go           the groups that a standby has closed
 //	sharegroups.go             ShareGroupHeartbeat, ShareGroupDescribe
 //	sharegroupoffsets.go       DescribeShareGroupOffsets, AlterShareGroupOffsets, DeleteShareGroupOffsets
 //	streamstopics.go           creates the internal topics of streams groups

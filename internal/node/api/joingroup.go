@@ -31,9 +31,9 @@ func (b *Broker) joinGroup(c *call) {
 		return
 	}
 	from := group.Client{ID: c.Header.ClientID, Host: javaAddress(c.conn.RemoteAddr().Addr())}
-	b.withGroup(req.Group, func(core *group.Core, now time.Time) machine.Decision {
+	b.withMemberGroup(req.Group, joiningEpoch, func(core *group.Core, now time.Time) machine.Decision {
 		return core.Join(now, from, req, func(resp *kmsg.JoinGroupResponse) { c.ReplyMessage(resp) })
-	}, func(code kafka.ErrorCode) { refuse("", code) })
+	}, func(code kafka.ErrorCode, _ string) { refuse("", code) })
 }
 
 // javaAddress is an address as java.net.InetAddress prints it, which is what the

@@ -26,14 +26,15 @@ func (b *Broker) offsetCommit(c *call) {
 		c.ReplyMessage(resp)
 		return
 	}
-	b.commitOffsets(taken, func(core *group.Core, now time.Time) machine.Decision {
+	b.commitOffsets(c, taken, func(core *group.Core, now time.Time) machine.Decision {
 		return core.Commit(now, taken, func(done *kmsg.OffsetCommitResponse) { c.ReplyMessage(mergeCommits(resp, done)) })
 	}, func(code kafka.ErrorCode) { c.ReplyMessage(mergeCommits(resp, group.RefusedCommit(taken, code))) })
 }
 
 // commitOffsets is withGroup for a commit of offsets. It first has the records below them synced, where this
 // broker has their only copy.
-func (b *Broker) commitOffsets(req *kmsg.OffsetCommitRequest, commit func(*group.Core, time.Time) machine.Decision, refuse func(kafka.ErrorCode)) {
+func (b *Broker) commitOffsets(c *call, req *kmsg.OffsetCommitRequest, commit func(*group.Core, time.Time) machine.Decision, refuse func(kafka.ErrorCode)) {
+	change := offsetChangeOf(c, req.Group, req.Topics, func(t kmsg.OffsetCommitRequestTopic) string { return t.Topic })
 	offsets := func(yield func(kafka.TopicPartition, kafka.Offset) bool) {
 		for i := range req.Topics {
 			t := &req.Topics[i]
@@ -47,7 +48,7 @@ func (b *Broker) commitOffsets(req *kmsg.OffsetCommitRequest, commit func(*group
 	}
 	b.Replicas.SyncConsumed(offsets, b.Config.Groups.CommitTimeout, func(inTime bool) {
 		if inTime {
-			b.withGroup(req.Group, commit, refuse)
+			b.withCommittingGroup(change, commit, refuse)
 		} else {
 			refuse(kafka.ErrCoordinatorNotAvailable)
 		}

@@ -27,6 +27,11 @@ func (b *Broker) offsetDelete(c *call) {
 		refuse(kafka.ErrInvalidGroupID)
 		return
 	}
+	change := offsetChangeOf(c, req.Group, req.Topics, func(t kmsg.OffsetDeleteRequestTopic) string { return t.Topic })
+	if change.refusal(b.Image()) != "" {
+		refuse(kafka.ErrPolicyViolation)
+		return
+	}
 	resp, taken := kmsg.NewPtrOffsetDeleteResponse(), *req
 	taken.Topics = nil
 	for i := range req.Topics {

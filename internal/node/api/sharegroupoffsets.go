@@ -85,6 +85,11 @@ func (b *Broker) alterShareGroupOffsets(c *call) {
 		c.ReplyMessage(&kmsg.AlterShareGroupOffsetsResponse{ErrorCode: int16(kafka.ErrInvalidGroupID), ErrorMessage: new(textInvalidGroupID)})
 		return
 	}
+	change := offsetChangeOf(c, req.GroupID, req.Topics, func(t kmsg.AlterShareGroupOffsetsRequestTopic) string { return t.Topic })
+	if text := change.refusal(b.Image()); text != "" {
+		c.ReplyMessage(&kmsg.AlterShareGroupOffsetsResponse{ErrorCode: int16(kafka.ErrPolicyViolation), ErrorMessage: &text})
+		return
+	}
 	var refused []kmsg.AlterShareGroupOffsetsResponseTopic
 	req.Topics = slices.DeleteFunc(req.Topics, func(t kmsg.AlterShareGroupOffsetsRequestTopic) bool {
 		if c.mayTopic(kmsg.ACLOperationRead, t.Topic) {
@@ -116,6 +121,11 @@ func (b *Broker) deleteShareGroupOffsets(c *call) {
 	}
 	if req.GroupID == "" {
 		c.ReplyMessage(&kmsg.DeleteShareGroupOffsetsResponse{ErrorCode: int16(kafka.ErrInvalidGroupID), ErrorMessage: new(textInvalidGroupID)})
+		return
+	}
+	change := offsetChangeOf(c, req.GroupID, req.Topics, func(t kmsg.DeleteShareGroupOffsetsRequestTopic) string { return t.Topic })
+	if text := change.refusal(b.Image()); text != "" {
+		c.ReplyMessage(&kmsg.DeleteShareGroupOffsetsResponse{ErrorCode: int16(kafka.ErrPolicyViolation), ErrorMessage: &text})
 		return
 	}
 	var refused []kmsg.DeleteShareGroupOffsetsResponseTopic

@@ -7,6 +7,7 @@ import (
 	"barnabas/internal/broker/coordinator/group"
 	"barnabas/internal/broker/coordinator/machine"
 	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/protocol/sharestate"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -36,9 +37,11 @@ func (b *Broker) shareGroupHeartbeat(c *call) {
 		return
 	}
 	from := group.Client{ID: c.Header.ClientID, Host: javaAddress(c.conn.RemoteAddr().Addr())}
-	b.withGroup(req.GroupID, func(core *group.Core, now time.Time) machine.Decision {
+	b.withMemberGroup(req.GroupID, req.MemberEpoch, func(core *group.Core, now time.Time) machine.Decision {
 		return core.ShareHeartbeat(now, from, req, reply)
-	}, refuse)
+	}, func(code kafka.ErrorCode, text string) {
+		reply(&kmsg.ShareGroupHeartbeatResponse{ErrorCode: int16(code), ErrorMessage: shareErrorMessage(sharestate.Error{Message: text})})
+	})
 }
 
 // shareGroupDescribe serves ShareGroupDescribe v1 (KIP-932). Refused groups come first in the

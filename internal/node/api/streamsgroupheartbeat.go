@@ -61,9 +61,9 @@ func (b *Broker) streamsGroupHeartbeat(c *call) {
 			c.ReplyMessage(resp)
 		}()
 	}
-	b.withGroup(req.Group, func(core *group.Core, now time.Time) machine.Decision {
+	b.withMemberGroup(req.Group, req.MemberEpoch, func(core *group.Core, now time.Time) machine.Decision {
 		return core.StreamsHeartbeat(now, from, req, reply)
-	}, func(code kafka.ErrorCode) { refuse(code, "") })
+	}, refuse)
 }
 
 // servesStreamsGroups reports whether the configuration and the level of streams.version allow

@@ -48,7 +48,7 @@ func (b *Broker) txnOffsetCommit(c *call) {
 			refuse(code)
 			return
 		}
-		b.commitOffsets(taken, func(core *group.Core, now time.Time) machine.Decision {
+		b.commitOffsets(c, taken, func(core *group.Core, now time.Time) machine.Decision {
 			return core.CommitInTransaction(now, group.TransactionalCommit{Offsets: taken, ByIDs: req.Version >= 6, Transaction: transaction}, answer)
 		}, refuse)
 	})

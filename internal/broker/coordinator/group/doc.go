@@ -92,6 +92,7 @@
 //	fetch.go         OffsetFetch
 //	offsetdelete.go  OffsetDelete
 //	delete.go        DeleteGroups
+//	expire_members.go  ends all sessions of a group, for a standby
 //	expire.go        retention, and offsets of deleted topics
 //	idle_groups.go   which groups make room near a limit
 //	added_partitions.go  the offsets of partitions that are added to a topic
