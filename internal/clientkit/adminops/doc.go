@@ -15,6 +15,7 @@
 //	managed_users.go  the users whose changes the Helm chart would undo
 //	partitions.go    the order and the leaders of partitions
 //	restoring.go     topics that a restore holds, for which a call would wait
+//	standby_groups.go  groups that a standby has closed, for which a call would wait
 //	gaps.go          the offsets that restores have left unused, which are no lag
 //	errors.go        one error of a call about many resources; refusals
 package adminops

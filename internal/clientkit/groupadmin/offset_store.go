@@ -48,7 +48,9 @@ func (s OffsetStore) Alter(ctx context.Context, offsets map[client.TopicPartitio
 	for p, offset := range offsets {
 		commits[p] = client.At(offset)
 	}
-	return s.admin.AlterConsumerGroupOffsets(ctx, s.group, commits)
+	return adminops.UnlessGroupClosed(ctx, s.admin, s.group, func(ctx context.Context) error {
+		return s.admin.AlterConsumerGroupOffsets(ctx, s.group, commits)
+	})
 }
 
 // alterShare refuses an offset past the end of the log. A consumer would reset such an offset, but a

@@ -11,6 +11,7 @@ import (
 	"barnabas/internal/cli/pipeout"
 	"barnabas/internal/cli/short"
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/clientkit/recordtext"
 )
 
@@ -100,6 +101,11 @@ func run(c *short.Call) error {
 	admin, err := c.Admin()
 	if err != nil {
 		return err
+	}
+	if c.Has("group") {
+		if err := adminops.CheckGroupOpen(c.Context, admin.Admin, c.Get("group")); err != nil {
+			return err
+		}
 	}
 	consumer, err := openConsumer(c)
 	if err != nil {

@@ -1,13 +1,17 @@
 package consume_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/client"
 	"barnabas/internal/base/testwait"
+	"barnabas/internal/clientkit/adminops"
+	"barnabas/internal/protocol/kafka"
 )
 
 // blindLeader leads the classic group g and assigns nothing, as one does that lacks the topic's metadata.
@@ -52,6 +56,15 @@ func (l *blindLeader) leave() {
 	leave.Group = "g"
 	leave.Members = []kmsg.LeaveGroupRequestMember{{MemberID: l.memberID}}
 	check(kerr.ErrorForCode(must(leave.RequestWith(testwait.Context(l), l.client)).ErrorCode))
+}
+
+func TestAGroupThatAStandbyHasClosedIsRefusedAtOnce(t *testing.T) {
+	c := start(t, 1)
+	check(c.admin.AlterConfigs(t.Context(), client.ConfigChanges{client.GroupConfigs("g"): {client.Set(kafka.StandbyGroupKey, kafka.GroupFollowed)}}))
+	testwait.Until(t, "the key", func() bool { return adminops.CheckGroupOpen(t.Context(), c.admin, "g") != nil })
+	if _, stderr, exit := c.run("t", "-g", "g"); exit == 0 || !strings.Contains(stderr, "is in its backup") {
+		t.Errorf("the command has ended with %d: %s", exit, stderr)
+	}
 }
 
 func TestAGroupThatHasAssignedNothingIsNotTheEndOfTheTopic(t *testing.T) {

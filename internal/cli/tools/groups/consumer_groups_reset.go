@@ -2,6 +2,7 @@ package groups
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -125,7 +126,9 @@ func (t *groupsTool) commitOffsets(group string, offsets []newOffset) error {
 	for _, n := range offsets {
 		commit[n.partition] = client.At(n.offset)
 	}
-	return tool.ClientError(t.admin.AlterConsumerGroupOffsets(t.o.Context, group, commit))
+	return tool.ClientError(adminops.UnlessGroupClosed(t.o.Context, t.admin.Admin, group, func(ctx context.Context) error {
+		return t.admin.AlterConsumerGroupOffsets(ctx, group, commit)
+	}))
 }
 
 // partitionsToReset returns those of --topic, or all that the group has offsets of.
