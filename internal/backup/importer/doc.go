@@ -44,6 +44,7 @@
 //	send.go        requests and their responses
 //	route.go       finds leaders, and decides when to give up
 //	connection.go  the connections with the import's client id
+//	admin.go       admin requests with that client id
 //	reset.go       empties partitions of followed topics
 //	supported.go   whether a cluster serves imports
 package importer

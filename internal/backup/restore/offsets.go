@@ -167,7 +167,7 @@ func (t *Topic) isPastHeldEnd(partition int32, offset int64) bool {
 // already has in the target (invariant 7), with a warning if that differs from the planned one. The exceptions are
 // those of isPastHeldEnd and replacesOffsets. A group that fails is added to failedGroups, which keeps its topics
 // unfinished, and does not stop the other groups.
-func (e *execution) commitOffsets(ctx context.Context, topics []*Topic) (warnings []string, err error) {
+func (e *execution) commitOffsets(ctx context.Context, admin *client.Admin, topics []*Topic) (warnings []string, err error) {
 	wanted := map[string]client.Offsets{}
 	byName := map[string]*Topic{}
 	for _, t := range topics {
@@ -213,7 +213,7 @@ func (e *execution) commitOffsets(ctx context.Context, topics []*Topic) (warning
 	failures := make([]error, len(groups))
 	workers.Each(len(groups), e.options.Parallelism, func(i int) {
 		failures[i] = e.await(ctx, func() error {
-			return e.options.Cluster.Admin.AlterConsumerGroupOffsets(ctx, groups[i], wanted[groups[i]])
+			return admin.AlterConsumerGroupOffsets(ctx, groups[i], wanted[groups[i]])
 		})
 	})
 	for i, err := range failures {

@@ -36,9 +36,10 @@ func (p Promotion) Rules() Rules {
 		cannotGoBack:     true,
 		// A promotion also ends the following, and earlier ones may have taken all topics.
 		allowsNoTopic: true,
-		// No client can have read a held topic, so any position in it was set by an interrupted promotion, which
-		// may have used an older point.
+		// The groups are closed, so any position in a held topic was set by the follower or an interrupted promotion,
+		// which may have used another point.
 		replacesPositions: true,
+		groupsAreClosed:   true,
 		drainedShares:     p.DrainedShares,
 		omitsACL:          p.Omits,
 		confineACLs:       p.Confine,

@@ -13,8 +13,15 @@ import (
 func (e *execution) release(ctx context.Context) (warnings []string, err error) {
 	filled := e.remaining(bySegments, byImport, byProducer)
 	withOffsets := slices.Concat(filled, e.finishedWithOffsets())
-	warnings, offsetsErr := e.commitOffsets(ctx, withOffsets)
-	shareWarnings, shareErr := e.setShareOffsets(ctx, withOffsets)
+	admin := importer.Admin{Admin: e.options.Cluster.Admin, Conn: e.options.Cluster.Conn}
+	if e.options.Rules.groupsAreClosed {
+		if admin, err = importer.OpenAdmin(e.options.Cluster); err != nil {
+			return nil, err
+		}
+		defer func() { err = errors.Join(err, admin.Close()) }()
+	}
+	warnings, offsetsErr := e.commitOffsets(ctx, admin.Admin, withOffsets)
+	shareWarnings, shareErr := e.setShareOffsets(ctx, admin.Conn, withOffsets)
 	// A topic stays unfinished if one of its groups did not get its positions, so that the next run sets them. An
 	// imported topic also stays held until then.
 	filled = slices.DeleteFunc(filled, func(t *Topic) bool {

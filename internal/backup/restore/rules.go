@@ -25,6 +25,8 @@ type Rules struct {
 
 	// replacesPositions lets the planned positions in held topics replace those of the target.
 	replacesPositions bool
+	// groupsAreClosed is set if the target's groups take positions only from an importer.Admin.
+	groupsAreClosed bool
 	// drainedShares has the positions of share groups that start at the log end.
 	drainedShares map[state.PositionKey]bool
 

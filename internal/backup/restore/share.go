@@ -13,6 +13,7 @@ import (
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/base/workers"
 	"barnabas/internal/clientkit/groupadmin"
+	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -39,7 +40,7 @@ func (p *Plan) checkShareFeature(ctx context.Context, shareGroups map[string]boo
 
 // setShareOffsets gives the share groups their start offsets in the topics. A group that fails does not
 // stop the others.
-func (e *execution) setShareOffsets(ctx context.Context, topics []*Topic) (warnings []string, err error) {
+func (e *execution) setShareOffsets(ctx context.Context, conn *adminconn.Conn, topics []*Topic) (warnings []string, err error) {
 	wanted := map[string]startOffsets{}
 	for _, t := range topics {
 		for group, offsets := range t.shareOffsets {
@@ -57,7 +58,7 @@ func (e *execution) setShareOffsets(ctx context.Context, topics []*Topic) (warni
 	others := make([]int, len(groups))
 	failures := make([]error, len(groups))
 	workers.Each(len(groups), e.options.Parallelism, func(i int) {
-		others[i], failures[i] = e.setMissingStarts(ctx, groups[i], wanted[groups[i]])
+		others[i], failures[i] = e.setMissingStarts(ctx, conn, groups[i], wanted[groups[i]])
 	})
 	for i, group := range groups {
 		if others[i] > 0 {
@@ -74,22 +75,21 @@ func (e *execution) setShareOffsets(ctx context.Context, topics []*Topic) (warni
 
 // setMissingStarts sets those of the offsets that the group lacks, and removes the rest from wanted. It
 // returns the number of partitions in which the group has another start offset than the wanted one.
-func (e *execution) setMissingStarts(ctx context.Context, group string, wanted startOffsets) (others int, err error) {
-	conn := e.options.Cluster.Conn
+func (e *execution) setMissingStarts(ctx context.Context, conn *adminconn.Conn, group string, wanted startOffsets) (others int, err error) {
 	present, err := groupadmin.DescribeShareOffsets(ctx, conn, group)
 	if err != nil {
 		return 0, err
 	}
 	for _, o := range present {
 		start, restored := wanted[o.Partition]
-		if !restored {
+		replaced := slices.ContainsFunc(e.Topics, func(t *Topic) bool { return t.Name == o.Partition.Topic && e.replacesOffsets(t) })
+		if !restored || replaced {
 			continue
 		}
 		if o.Err != nil {
 			return 0, fmt.Errorf("partition %s: %w", o.Partition, o.Err)
 		}
-		replaced := slices.ContainsFunc(e.Topics, func(t *Topic) bool { return t.Name == o.Partition.Topic && e.replacesOffsets(t) })
-		if o.StartOffset >= 0 && !replaced {
+		if o.StartOffset >= 0 {
 			delete(wanted, o.Partition) // invariant 7
 			if o.StartOffset != start {
 				others++

@@ -19,6 +19,7 @@
 //     backup renews the copy of a compacted log by reading the log again.
 //   - A history is one sequence of records that a partition has had. To reload a partition is to empty it, and to
 //     import it again from its start.
+//   - A group's mark is its value of kafka.StandbyGroupKey. A closed group is marked as followed, and takes no member.
 //   - A position is a committed offset, or a start offset of a share group. A share group has drained a partition
 //     if it has finished all its records.
 //
@@ -41,6 +42,8 @@
 //  8. A standby follows one backup, and a follower never goes back to an older point.
 //  9. The saved point covers each record of a followed partition, so that a promotion needs no backup.
 //  10. Clients can read a followed topic only after its load, and only while the standby has its ACLs.
+//  11. While a topic is readable, each group that has a position in it at the point is closed. A group that reads a
+//     promoted topic is never closed again, and keeps its positions there.
 //
 // 10. No change of an ACL opens a topic of the standby's own, or a promoted one. A promotion opens only its own topics.
 //
@@ -58,6 +61,9 @@
 //	records.go      imports records, and raises log starts
 //	readable.go     opens loaded topics to readers
 //	readable_acls.go      finds the topics that the standby protects less than the source
+//	groups.go       the marks and positions of the standby's groups, and the requests that change them
+//	groups_follow.go      closes the groups of a point, and gives them its positions
+//	groups_promote.go     opens the groups of a promotion
 //	acls.go         follows ACLs
 //	producer_ids.go keeps the producer ids above the source's
 //	acl_scope.go    keeps the source's ACLs from opening other topics

@@ -208,7 +208,8 @@ func (f *Follower) applyNewest(ctx context.Context, s *session) error {
 		return err
 	}
 	before := f.Status()
-	if s.topics != nil && before.Applied.Number == f.backup.NewestHeader().Number && len(before.Failures) == 0 {
+	isUpToDate := s.topics != nil && before.Applied.Number == f.backup.NewestHeader().Number
+	if isUpToDate && len(before.Failures) == 0 && !s.groups.isBehind {
 		return s.stillWriter()
 	}
 	point := f.backup.Newest()

@@ -273,8 +273,7 @@ func (p *promotion) isFinished() bool { return !p.record.Finished.IsZero() }
 
 // isReleased reports whether a topic of the standby was followed, and is not any more.
 func (p *promotion) isReleased(name string) bool {
-	t := p.topics[name]
-	return t != nil && !t.followed && p.saved.topics[name].ID == state.ID(t.ID)
+	return p.saved.hasReleased(p.topics, name)
 }
 
 func (p *promotion) hasReleasedAny() bool {

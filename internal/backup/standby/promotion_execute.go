@@ -223,6 +223,13 @@ func (e *execution) finish(ctx context.Context, report *Report) error {
 	if err := saveEnds(ctx, e.session, e.number, report.Restores); err != nil {
 		return err
 	}
+	groups, err := newGroupPromotion(ctx, e.promotion, &e.session.groups)
+	if err != nil {
+		return err
+	}
+	if err := groups.removeStalePositions(ctx); err != nil {
+		return err
+	}
 	for _, plan := range report.Restores {
 		if err := e.session.stillWriter(); err != nil {
 			return err
@@ -230,7 +237,7 @@ func (e *execution) finish(ctx context.Context, report *Report) error {
 		warnings, err := plan.Execute(ctx)
 		report.Warnings = append(report.Warnings, warnings...)
 		if err != nil {
-			return err
+			return groups.openAfterFailure(ctx, err)
 		}
 		// With AllowGaps, the execution finds damage that the plan could not.
 		for _, loss := range plan.Losses {
@@ -238,6 +245,9 @@ func (e *execution) finish(ctx context.Context, report *Report) error {
 				report.lose("%s", loss)
 			}
 		}
+	}
+	if err := groups.openGroups(ctx); err != nil {
+		return err
 	}
 	if err := saveEnds(ctx, e.session, e.number, report.Restores); err != nil {
 		return err

@@ -22,6 +22,7 @@ import (
 //   - One that holds the state of a service or a Streams application. A program that was started too early would load
 //     it, and act on it while the original still runs at the source.
 //   - One whose records the backup does not copy, because it would look empty.
+//   - One that a group of the backup would process here, because it is not closed. See groups_follow.go.
 //   - One that the standby may protect less than the source does. See readable_acls.go.
 //   - One that a source with an authorizer has deleted. The point's ACLs may then be meant for a new topic of that name.
 
@@ -38,7 +39,8 @@ const (
 
 // readers opens and closes the topics of a round to readers.
 type readers struct {
-	round *round
+	round  *round
+	groups *groupFollower
 	// allowed are the current topics that clients may read once they are loaded.
 	allowed []*topic
 }
@@ -60,9 +62,10 @@ func (x *readers) closeForbidden(ctx context.Context) error {
 		return nil
 	}
 	isInternal := archive.InternalTopics(r.point)
+	ofOpenGroups := x.groups.unreadableTopics()
 	var forbidden, candidates []*topic
 	for _, t := range r.current {
-		if saved := r.point.Topics[t.source]; saved.Kind != state.Copied || isInternal(saved) {
+		if saved := r.point.Topics[t.source]; saved.Kind != state.Copied || isInternal(saved) || ofOpenGroups[t.Name] {
 			forbidden = append(forbidden, t)
 		} else {
 			candidates = append(candidates, t)

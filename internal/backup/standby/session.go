@@ -32,9 +32,9 @@ import (
 //   - It imports records from each partition's log end on.
 //   - It raises the log starts to those of the point. That is the only retention of a followed topic.
 //   - It lets clients read the topics that are loaded. Those that they must not read are closed before the import.
+//   - It gives the groups their positions. They are closed before any topic is opened to readers.
 //
-// Only clients need committed offsets, the configurations of groups and the cluster's defaults, so the promotion
-// restores them.
+// Only clients need the configurations of groups and the cluster's defaults, so the promotion restores them.
 //
 // The standby's brokers compact a followed topic as they would any other. That is safe, because the topic has only
 // committed records, and each record that replaces another is in every later point of the same history.
@@ -62,6 +62,7 @@ type session struct {
 	hasStandbyKey *bool
 	// protection decides with the point's ACLs which topics clients may read.
 	protection protection
+	groups     groupTable
 }
 
 // appliedAccess is a point's ACLs and quotas, with the warnings about them.
@@ -93,11 +94,13 @@ func openSession(ctx context.Context, cluster *inspect.Cluster, log *slog.Logger
 	if err != nil {
 		return nil, err
 	}
-	return &session{cluster: cluster, log: log, stillWriter: stillWriter, saved: saved, producer: producer, configurer: configurer, imported: func(int) {}}, nil
+	return &session{cluster: cluster, log: log, stillWriter: stillWriter, saved: saved, producer: producer, configurer: configurer,
+		groups: groupTable{cluster: cluster}, imported: func(int) {}}, nil
 }
 
 // close drops the changes of the state that are still queued, because the next writer may be reading it.
 func (s *session) close() {
+	s.groups.close()
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
 	_ = s.producer.CloseContext(ended) // Each change that counts has been awaited.
@@ -140,11 +143,14 @@ type rules struct {
 	grantsOnlySelected bool
 	// leavesReaders neither opens nor closes a topic to readers. The reset of a partition still closes it.
 	leavesReaders bool
+	// leavesPositions only closes the groups, and fails if it cannot.
+	leavesPositions bool
 }
 
 // promotionRules make the topics equal the point. The restore that follows meets any damage too, and can accept it.
 func promotionRules() rules {
-	return rules{keepsExpired: true, freesNames: true, reloadsAtOnce: true, toleratesDamage: true, grantsOnlySelected: true, leavesReaders: true}
+	return rules{keepsExpired: true, freesNames: true, reloadsAtOnce: true, toleratesDamage: true, grantsOnlySelected: true, leavesReaders: true,
+		leavesPositions: true}
 }
 
 // round applies one point.
@@ -180,15 +186,16 @@ func (o *outcome) warn(format string, args ...any) {
 func (s *session) apply(ctx context.Context, backup *journal.Reader, point state.Point, within scope) (outcome, error) {
 	r := &round{session: s, scope: within, backup: backup, point: point}
 	r.saver.round = r
-	readers := &readers{round: r}
+	groups := newGroupFollower(r)
+	readers := &readers{round: r, groups: groups}
 	steps := []func(context.Context) error{
 		r.listTopics, readers.closeDeleted,
 		r.followProducerIDs, r.followStandbyKey, r.followAccess,
-		r.removeDeletedTopics, r.addTopics, r.configureTopics, readers.closeForbidden,
+		r.removeDeletedTopics, r.addTopics, r.configureTopics, groups.closeGroups, readers.closeForbidden,
 	}
 	recordSteps := []func(context.Context) error{
 		r.readEnds, r.saver.prepare, r.checkHistories, r.importRecords, r.saver.finish, r.adoptRenewedCopies, r.raiseLogStarts,
-		readers.openLoaded,
+		readers.openLoaded, groups.followPositions,
 	}
 	if backup != nil {
 		steps = slices.Insert(append(steps, recordSteps...), 0, r.saver.begin)

@@ -11,11 +11,12 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/backup/inspect"
+	"barnabas/internal/backup/restore/archive"
 	"barnabas/internal/clientkit/groupmember"
 )
 
 // Group is the group of the standby cluster that chooses the writer.
-const Group = "barnabas-standby"
+const Group = archive.WriterGroup
 
 const (
 	// stopTimeout is how long the group waits for a writer that is alive to stop its work.

@@ -13,7 +13,13 @@ import (
 // Suppose that a cluster was restored with gaps, and is then backed up. The backup copies the offsets of GapsGroup
 // like any others, but their metadata describes the topics of that cluster alone. In another one they would appear
 // as a user's group, and a promotion would commit them over the skipped ranges that it has just recorded.
-func IsOwnGroup(group string) bool { return group == ProgressGroup || group == GapsGroup }
+func IsOwnGroup(group string) bool {
+	return group == ProgressGroup || group == GapsGroup || group == WriterGroup
+}
+
+// WriterGroup is the group that chooses the writer of a standby. It has no positions of its own. If a source had some
+// under that name, the standby would close the group, and so shut out its follower and every promotion.
+const WriterGroup = "barnabas-standby"
 
 // UserPositions yields the positions of a point, except those of the groups for which IsOwnGroup is true.
 func UserPositions(p state.Point) iter.Seq2[state.PositionKey, state.Position] {
