@@ -140,7 +140,7 @@ func (t *target) note(ctx context.Context, r *client.Record) {
 		c = readChange(ctx, t.decoder, r)
 	}
 	key := readKey(ctx, t.decoder, r)
-	at := sighting{partition: r.Partition, age: t.ageOf(r, r.Partition, r.Offset), clocks: c.clocks, isDeletion: c.meaning == deletion, isTombstone: r.Value == nil}
+	at := originRecord{partition: r.Partition, age: t.ageOf(r, r.Partition, r.Offset), clocks: c.clocks, isDeletion: c.meaning == deletion, isTombstone: r.Value == nil}
 	if spellings := h.keys[key.text]; spellings != nil && r.Key != nil {
 		spellingOf(spellings, r, c.table).records.add(at)
 	}

@@ -10,54 +10,54 @@ import (
 	"barnabas/internal/base/sorting"
 )
 
-// verdict is Superseded or Undecided with a reason. The zero value has no objection.
-type verdict struct {
+// objection is Superseded or Undecided with a reason. The zero value has no objection.
+type objection struct {
 	state  State
 	reason string
 }
 
-func superseded(format string, args ...any) verdict {
-	return verdict{state: Superseded, reason: fmt.Sprintf(format, args...)}
+func superseded(format string, args ...any) objection {
+	return objection{state: Superseded, reason: fmt.Sprintf(format, args...)}
 }
 
-func undecided(format string, args ...any) verdict {
-	return verdict{state: Undecided, reason: fmt.Sprintf(format, args...)}
+func undecided(format string, args ...any) objection {
+	return objection{state: Undecided, reason: fmt.Sprintf(format, args...)}
 }
 
-// gravest returns the first verdict that supersedes, or else the first objection.
-func gravest(verdicts ...verdict) verdict {
-	for _, v := range verdicts {
+// strongest returns the first objection that supersedes, or else the first that is not zero.
+func strongest(objections ...objection) objection {
+	for _, v := range objections {
 		if v.state == Superseded {
 			return v
 		}
 	}
-	return cmp.Or(verdicts...)
+	return cmp.Or(objections...)
 }
 
-// replacedBy is the verdict about a record that replaces the letter's row if it is later.
-func replacedBy(what string, o order, at sighting) verdict {
+// replacedBy is the objection about a record that replaces the letter's row if it is later.
+func replacedBy(what string, o order, at originRecord) objection {
 	switch o {
 	case later:
 		return superseded("%s at %s", what, at)
 	case maybeLater:
 		return undecided("%s at %s, unless that is older than the letter", what, at)
 	default:
-		return verdict{}
+		return objection{}
 	}
 }
 
 // judge has no objection only if it is established that nothing later in the origin affects a letter's row. newest is
 // the last letter of that row, which is written after it.
-func (t *target) judge(s, newest *Step) verdict {
+func (t *target) judge(s, newest *Step) objection {
 	h := t.history
 	if found := h.originalOf(newest); found != nil && found.identity != string(identity(newest.letter.Key, newest.letter.Headers)) {
 		return undecided("offset %d of partition %d has another key, so %s may have been created again", newest.age.offset, s.ToPartition, *t.Topic)
 	}
-	found := gravest(t.judgeKey(newest), h.judgeRow(s), h.judgeTable(newest), h.judgeTruncations(s))
+	found := strongest(t.judgeKey(newest), h.judgeRow(s), h.judgeTable(newest), h.judgeTruncations(s))
 	if h.err != nil {
 		return cmp.Or(found, undecided("%s cannot be searched for newer records: %v", *t.Topic, h.err))
 	}
-	return gravest(found, t.judgeOriginal(newest), t.judgeOtherPartitions(newest))
+	return strongest(found, t.judgeOriginal(newest), t.judgeOtherPartitions(newest))
 }
 
 func (h *history) originalOf(s *Step) *original {
@@ -65,7 +65,7 @@ func (h *history) originalOf(s *Step) *original {
 }
 
 // judgeKey looks at the records whose decoded key is the letter's.
-func (t *target) judgeKey(s *Step) (found verdict) {
+func (t *target) judgeKey(s *Step) (found objection) {
 	if s.record.Key == nil {
 		return found
 	}
@@ -77,7 +77,7 @@ func (t *target) judgeKey(s *Step) (found verdict) {
 		if areNamed && other.table != s.change.table && !hasSameBytes {
 			continue
 		}
-		o, at := other.records.latest(func(at sighting) order {
+		o, at := other.records.latest(func(at originRecord) order {
 			switch o := at.since(s); {
 			case s.isRepeatedBy(at):
 				return notLater
@@ -95,18 +95,18 @@ func (t *target) judgeKey(s *Step) (found verdict) {
 		if o == later && !isSameTable {
 			v = undecided("its key has a newer record at %s, which may be of another table", at)
 		}
-		found = gravest(found, v)
+		found = strongest(found, v)
 	}
 	return found
 }
 
 // isRepeatedBy is true for the tombstone that follows a delete. A sink may ignore that, so it still needs the delete.
-func (s *Step) isRepeatedBy(at sighting) bool {
+func (s *Step) isRepeatedBy(at originRecord) bool {
 	return s.meaning == deletion && !s.Edited && at.isTombstone && at.partition == s.ToPartition
 }
 
 // orderByPlacement orders records with the same key in two partitions: the newer is where the key is written today.
-func (t *target) orderByPlacement(s *Step, at sighting) order {
+func (t *target) orderByPlacement(s *Step, at originRecord) order {
 	switch {
 	case t.isHome(s.record.Key, at.partition):
 		return later
@@ -117,23 +117,23 @@ func (t *target) orderByPlacement(s *Step, at sighting) order {
 }
 
 // judgeRow looks at the events that replace the row of a letter without a key.
-func (h *history) judgeRow(s *Step) verdict {
+func (h *history) judgeRow(s *Step) objection {
 	o, at := h.rows[tableRow{table: s.change.table, row: s.change.after}].since(s)
 	return replacedBy("its row was changed again", o, at)
 }
 
-func (h *history) judgeTruncations(s *Step) verdict {
+func (h *history) judgeTruncations(s *Step) objection {
 	if !s.change.mayBeChange() {
-		return verdict{}
+		return objection{}
 	}
 	o, at := h.tables[s.tableShape()].truncations.since(s)
 	return replacedBy("its table was truncated", o, at)
 }
 
 // judgeTable looks at the changes that cannot be matched with the letter by their keys.
-func (h *history) judgeTable(s *Step) verdict {
+func (h *history) judgeTable(s *Step) objection {
 	if !s.change.mayBeChange() {
-		return verdict{}
+		return objection{}
 	}
 	table := h.tables[s.tableShape()]
 	suspects := []trace{table.unmatched}
@@ -148,33 +148,33 @@ func (h *history) judgeTable(s *Step) verdict {
 			return undecided("the record at %s may change its row, and they have no keys that can be compared", at)
 		}
 	}
-	return verdict{}
+	return objection{}
 }
 
 // judgeOriginal says whether the letter's partition has all records that followed it.
-func (t *target) judgeOriginal(s *Step) verdict {
+func (t *target) judgeOriginal(s *Step) objection {
 	h := t.history
 	read := h.partitions[s.ToPartition]
 	own := h.keys[s.key.text][string(s.record.Key)]
 	switch {
 	case h.originalOf(s) != nil, own != nil && s.isRepeatedBy(own.records[s.ToPartition]):
-		return verdict{}
+		return objection{}
 	case s.age.offset < read.start-1:
 		return undecided("the records that followed it in partition %d of %s have been deleted", s.ToPartition, *t.Topic)
 	case s.age.offset < read.start:
-		return verdict{}
+		return objection{}
 	case s.age.offset >= read.end || !t.isCompacted():
 		return undecided("partition %d of %s has no committed record at its offset %d", s.ToPartition, *t.Topic, s.age.offset)
 	case s.letter.Value == nil && s.record.Value == nil: // compaction removes a tombstone that is the newest state
-		return verdict{}
+		return objection{}
 	}
 	return superseded("compaction has removed its original, so its key was deleted later")
 }
 
 // judgeOtherPartitions says whether the other partitions have all records that followed a change event.
-func (t *target) judgeOtherPartitions(s *Step) verdict {
+func (t *target) judgeOtherPartitions(s *Step) objection {
 	if !s.change.mayBeChange() {
-		return verdict{}
+		return objection{}
 	}
 	var written time.Time
 	if found := t.history.originalOf(s); found != nil {
@@ -187,7 +187,7 @@ func (t *target) judgeOtherPartitions(s *Step) verdict {
 			return undecided("partition %d of %s has deleted records that may have followed it", partition, *t.Topic)
 		}
 	}
-	return verdict{}
+	return objection{}
 }
 
 // retains reports whether retention cannot have deleted a record that was written since a time.

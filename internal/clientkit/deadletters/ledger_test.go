@@ -70,9 +70,9 @@ func TestAnOpenTransactionIsWaitedForAndAnAbortedOneMarksNothing(t *testing.T) {
 	crashed := r.startWriter(r.plan(Options{}, letter))
 	r.check(crashed.producer.BeginTransaction())
 	r.check(crashed.claim(t.Context(), crashed.plan.Steps))
-	impatient := r.clients
-	impatient.Patience = 100 * time.Millisecond
-	if _, err := Open(t.Context(), impatient, "dead"); err == nil || !strings.Contains(err.Error(), "a transaction may be open") {
+	hurried := r.clients
+	hurried.Timeout = 100 * time.Millisecond
+	if _, err := Open(t.Context(), hurried, "dead"); err == nil || !strings.Contains(err.Error(), "a transaction may be open") {
 		t.Fatal(err)
 	}
 	r.check(crashed.producer.AbortTransaction(t.Context()))

@@ -32,8 +32,8 @@ type Clients struct {
 	NewProducer func(client.Properties) (*client.Producer, error)
 	// Registry is nil if the cluster has none.
 	Registry *registryclient.Client
-	// Patience is how long a read waits without progress, as it does for an open transaction.
-	Patience time.Duration
+	// Timeout is how long a read waits without progress, as it does for an open transaction.
+	Timeout time.Duration
 }
 
 // Mailbox is a dead-letter topic. It is not safe for concurrent use.

@@ -69,8 +69,8 @@ func (c clocks) since(letter clocks) order {
 	return notLater
 }
 
-// sighting is a record of an origin.
-type sighting struct {
+// originRecord is a record of an origin.
+type originRecord struct {
 	partition   int32
 	age         age
 	clocks      clocks
@@ -78,11 +78,11 @@ type sighting struct {
 	isTombstone bool
 }
 
-func (at sighting) String() string {
+func (at originRecord) String() string {
 	return fmt.Sprintf("offset %d of partition %d", at.age.offset, at.partition)
 }
 
-func (at sighting) since(s *Step) order {
+func (at originRecord) since(s *Step) order {
 	switch {
 	case at.partition != s.ToPartition:
 		return at.clocks.since(s.change.clocks)
@@ -93,9 +93,9 @@ func (at sighting) since(s *Step) order {
 }
 
 // trace has the newest record of some kind in each partition.
-type trace map[int32]sighting
+type trace map[int32]originRecord
 
-func (t trace) add(at sighting) {
+func (t trace) add(at originRecord) {
 	last, found := t[at.partition]
 	if found && at.age.compare(last.age) < 0 {
 		return
@@ -107,7 +107,7 @@ func (t trace) add(at sighting) {
 }
 
 // latest returns the record that most certainly came after a letter, by some measure.
-func (t trace) latest(since func(sighting) order) (found order, where sighting) {
+func (t trace) latest(since func(originRecord) order) (found order, where originRecord) {
 	for _, at := range t {
 		if o := since(at); o > found || (o == found && at.partition < where.partition) {
 			found = o
@@ -117,6 +117,6 @@ func (t trace) latest(since func(sighting) order) (found order, where sighting) 
 	return found, where
 }
 
-func (t trace) since(s *Step) (order, sighting) {
-	return t.latest(func(at sighting) order { return at.since(s) })
+func (t trace) since(s *Step) (order, originRecord) {
+	return t.latest(func(at originRecord) order { return at.since(s) })
 }

@@ -248,7 +248,7 @@ func (p *Plan) decide(l *lane) {
 
 func (p *Plan) decideState(l *lane, s, newest *Step) {
 	switch v := l.target.judge(s, newest); {
-	case v == verdict{}:
+	case v == objection{}:
 	case s.meaning != event:
 		p.object(s, v.state, v.reason)
 	default:

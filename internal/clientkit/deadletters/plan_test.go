@@ -164,7 +164,7 @@ func TestAnOriginThatDoesNotTellLeavesALetterUndecided(t *testing.T) {
 	r.check(open.BeginTransaction())
 	_, err = open.SendSync(t.Context(), client.ProducerRecord{Topic: "table", Key: kept.Key})
 	r.check(err)
-	r.clients.Patience = 300 * time.Millisecond
+	r.clients.Timeout = 300 * time.Millisecond
 	r.expect(r.plan(Options{}, r.fail(kept)), Undecided)
 }
 

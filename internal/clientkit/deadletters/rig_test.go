@@ -38,7 +38,7 @@ func startRig(t *testing.T, options ...kafkatest.Option) *rig {
 		return all
 	}
 	r := &rig{t: t, clients: Clients{
-		Patience: time.Minute,
+		Timeout: time.Minute,
 		NewConsumer: func(own client.Properties) (*client.Consumer, error) {
 			return client.NewConsumer(with(own), client.ReportProgress())
 		},

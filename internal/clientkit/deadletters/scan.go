@@ -39,11 +39,11 @@ func (m *Mailbox) scan(ctx context.Context, p client.TopicPartition, from int64,
 
 // visitNext waits until the position has moved, and returns the new one.
 func (m *Mailbox) visitNext(ctx context.Context, p client.TopicPartition, position int64, visit func(*client.Record) error) (int64, error) {
-	patient, cancel := context.WithTimeout(ctx, m.clients.Patience)
+	limited, cancel := context.WithTimeout(ctx, m.clients.Timeout)
 	defer cancel()
 	for {
-		records, err := m.consumer.Poll(patient)
-		if err != nil && patient.Err() != nil && ctx.Err() == nil {
+		records, err := m.consumer.Poll(limited)
+		if err != nil && limited.Err() != nil && ctx.Err() == nil {
 			return position, fmt.Errorf("reading %s has stopped at offset %d, where a transaction may be open: %w", p, position, err)
 		}
 		if err != nil {

@@ -78,7 +78,7 @@ func (w *writer) prepare(ctx context.Context) error {
 	if err := m.createLedger(ctx); err != nil {
 		return err
 	}
-	deadline := time.Now().Add(m.clients.Patience)
+	deadline := time.Now().Add(m.clients.Timeout)
 	for {
 		err := m.readLedger(ctx)
 		if !errors.Is(err, client.ErrUnknownTopic) || time.Now().After(deadline) {

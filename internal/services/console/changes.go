@@ -87,9 +87,9 @@ type turns struct {
 	taken map[string]chan struct{} // closed on release
 }
 
-// take waits for a resource's turn, for at most patience.
-func (t *turns) take(ctx context.Context, resource string, patience time.Duration) (release func(), err error) {
-	expired := time.After(patience)
+// take waits for a resource's turn, for at most timeout.
+func (t *turns) take(ctx context.Context, resource string, timeout time.Duration) (release func(), err error) {
+	expired := time.After(timeout)
 	for {
 		released, ok := t.try(resource)
 		if ok {

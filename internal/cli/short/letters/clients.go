@@ -10,8 +10,8 @@ import (
 	"barnabas/internal/clientkit/deadletters"
 )
 
-// patience outlasts a transaction with the default timeout whose producer has died.
-const patience = 80 * time.Second
+// readTimeout outlasts a transaction with the default timeout whose producer has died.
+const readTimeout = 80 * time.Second
 
 func newClients(c *short.Call) (clients deadletters.Clients, err error) {
 	admin, err := c.Admin()
@@ -30,7 +30,7 @@ func newClients(c *short.Call) (clients deadletters.Clients, err error) {
 		return all
 	}
 	clients = deadletters.Clients{
-		Admin: admin.Admin, Conn: admin.Conn, Patience: patience,
+		Admin: admin.Admin, Conn: admin.Conn, Timeout: readTimeout,
 		NewConsumer: func(own client.Properties) (*client.Consumer, error) {
 			return tool.OpenConsumer(c.IO, with(own), client.ReportProgress())
 		},

@@ -11,8 +11,8 @@ import (
 	"barnabas/internal/services/console/messages"
 )
 
-// patience leaves time to plan the other letters after a partition that is blocked by an open transaction.
-const patience = 8 * time.Second
+// readTimeout leaves time to plan the other letters after a partition that is blocked by an open transaction.
+const readTimeout = 8 * time.Second
 
 // Return says which dead letters to return, and how.
 type Return struct {
@@ -74,7 +74,7 @@ func withReturnPlan(handle func(*backend.Request, returnPlan) (any, error)) func
 		ctx, cancel := context.WithTimeout(r.Context(), planTimeout)
 		defer cancel()
 		registry, _ := r.Schemas() // nil if the console has none
-		mailbox, err := deadletters.Open(ctx, deadletters.Clients{Admin: r.Admin, Conn: r.Conn, Registry: registry, Patience: patience,
+		mailbox, err := deadletters.Open(ctx, deadletters.Clients{Admin: r.Admin, Conn: r.Conn, Registry: registry, Timeout: readTimeout,
 			NewConsumer: r.NewConsumer, NewProducer: r.NewTransactionalProducer}, r.PathValue("topic"))
 		if err != nil {
 			return nil, err

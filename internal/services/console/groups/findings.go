@@ -19,7 +19,7 @@ type Finding struct {
 	Blocker *Blocker `json:"blocker,omitempty"`
 }
 
-// findings explains a group's state, the gravest first. stuck is how long it has been stuck.
+// findings explains a group's state, the most severe first. stuck is how long it has been stuck.
 func findings(g Group, stuck time.Duration) []Finding {
 	all := []Finding{}
 	add := func(tone, title, format string, args ...any) {
