@@ -16,6 +16,20 @@ export const NEED_BARNABAS: Settings = {
 /** Guards the single steps that need the admin listener of a Barnabas node, in tests that run on both. */
 export const hasAdminListeners = !process.env.APACHE_KAFKA;
 
+/**
+ * Gives the partitions of a killed broker a leader again. Apache Kafka waits for an operator if that broker had the
+ * only replica, and the console would rightly report those partitions in all later tests.
+ */
+export async function electAfterCrash(bootstrap: string) {
+  if (!process.env.APACHE_KAFKA) return;
+  const admin = (tool: string, args: string[]) => run([tool, '--bootstrap-server', bootstrap, ...args]);
+  await expect(async () => {
+    await admin('leader-election', ['--election-type', 'unclean', '--all-topic-partitions']);
+    expect(await admin('topics', ['--describe', '--unavailable-partitions'])).toBe('');
+    expect(await admin('topics', ['--describe', '--under-replicated-partitions'])).toBe('');
+  }).toPass({ timeout: 120_000 });
+}
+
 const PASSWORD = 'of-a-service';
 const JSON_CONVERTER = 'org.apache.kafka.connect.json.JsonConverter';
 const login = (user: string) =>

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Page } from '@playwright/test';
+import { electAfterCrash } from './apache';
 import { checkScreen, cli, createTopic, expect, produce, stack, startCli, test, unique } from './harness';
 import { run, serve, startConsole, stop } from './processes';
 
@@ -60,6 +61,7 @@ test('a tail shows each record once through a broker’s restart, at 50 records 
   }
   producer.stdin.end();
   await expectEachOnce(page, 750);
+  await electAfterCrash(stack().bootstrap);
 });
 
 test('a tail shows each record once through a broken connection', async ({ page }) => {
