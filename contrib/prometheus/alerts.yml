@@ -321,7 +321,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} stands by, because another instance writes to its store"
-  # This needs the /metrics of barnabas standby, and is explained in docs/operate/standby-monitoring.md.
+  # This needs the /metrics of barnabas standby, and is explained in docs/operate/backup-monitoring.md.
   - name: barnabas-standby
     rules:
       # The range keeps the lag known while the follower is down or keeps restarting. A waiting instance

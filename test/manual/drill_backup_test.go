@@ -36,7 +36,7 @@ func restoreFromBucket(d *drill) {
 	d.awaitOutput(old, "barnabas get-offsets --bootstrap-server localhost:9092 --topic orders --time -5", "orders:0:1\n")
 	d.loseDisk(old)
 
-	d.read("restore-tiered.md#restore-a-cluster")
+	d.read("restore.md#restore-remote-segments")
 	n := d.newHost(old, 1)
 	d.configure(n, "controller.quorum.bootstrap.servers="+n.ControllerAddress(), d.take("rsm.config.key.prefix"))
 	d.sh(n, "cp "+old.Properties()+" old.properties; cp server.properties new.properties\n"+

@@ -7,8 +7,6 @@ import (
 	"barnabas/test/kit"
 )
 
-const movePage = "../start/move-from-managed.md"
-
 // moveFromManaged lets a node stand in for the managed cluster. It has a login without TLS, a registry, and a
 // topic with a vendor's name.
 func moveFromManaged(d *drill) {
@@ -29,34 +27,34 @@ func moveFromManaged(d *drill) {
 	d.register(oldRegistry, "early", "string")
 
 	store := "file://" + target.Dir + "/store"
-	fill := []string{"managed:9092", managed, "barnabas:9092", target.Address(), "s3://bucket/prefix", store, "SASL_SSL", "SASL_PLAINTEXT"}
-	d.read(movePage + "#log-in")
+	fill := []string{"managed:9092", managed, "standby:9092", target.Address(), "s3://bucket/prefix", store, "SASL_SSL", "SASL_PLAINTEXT"}
+	d.read("backup.md#managed-services")
 	d.write(target, "source.properties", "sasl.mechanism", fill...)
 	d.find(d.run(target, "barnabas topics", fill...), "__amazon_msk_canary")
-
-	d.read(movePage + "#copy-the-topics")
 	d.sh(target, "mkdir store")
 	d.write(target, "backup.properties", "topics.exclude", fill...)
 	d.run(target, "sed")
 	d.sh(source, "cp FILE .", "FILE", target.Dir+"/backup.properties")
 	d.background(source, "barnabas backup", "backup.properties", "backup.properties --override interval.ms=100"+anyPort)
-	d.write(target, "standby.properties", "skip.acls", fill...)
+
+	d.read("standby.md#set-it-up")
+	d.write(target, "standby.properties", "store=", fill...)
+	d.sh(target, "echo skip.acls=true >>standby.properties")
 	d.background(target, "barnabas standby", "standby.properties", "standby.properties"+anyPort)
 	d.awaitStandby(target, "orders", 2)
 
-	d.read(movePage + "#copy-the-schemas")
+	d.read("standby.md#move-from-a-managed-kafka")
 	registry := d.startRegistry(target)
 	d.write(target, "registry.properties", "schema.registry.url", "https://registry.example.com", oldRegistry.URL)
 	copySchemas := d.take("schema copy")
 	d.sh(target, copySchemas, "http://localhost:8081", registry.URL)
 
-	d.read(movePage + "#switch")
 	d.find(d.run(target, "cluster promote", fill...), "Nothing was changed")
 	d.register(oldRegistry, "late", "long")
 	d.produce(source, "orders", "third")
 	d.sh(target, copySchemas, "http://localhost:8081", registry.URL)
 	d.must(oldRegistry.Stop())
-	d.find(d.sh(target, d.take("cluster promote")+" --execute --writers-stopped --idle-time 3s", fill...), sameAtSource)
+	d.find(d.sh(target, d.take("cluster promote")+" --execute --idle-time 3s", fill...), sameAtSource)
 
 	d.expectOffset(target, "orders", 1)
 	d.produce(target, "orders", "fourth")

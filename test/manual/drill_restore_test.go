@@ -26,7 +26,7 @@ func restoreCluster(d *drill) {
 	d.startBackup(old)("2")
 	d.loseDisk(old)
 
-	d.read("restore.md#run-a-drill")
+	d.read("restore.md#restore-a-cluster")
 	n := d.newHost(old, 1)
 	d.configure(n, "controller.quorum.bootstrap.servers="+n.ControllerAddress())
 	d.sh(n, "cp OLD .\nbarnabas storage format --config server.properties --standalone --cluster-id newnewnewnewnewnewnewA", "OLD", old.Dir+"/backup.properties")
@@ -61,4 +61,19 @@ func restoreTopic(d *drill) {
 	d.run(n, "--delete", "2027-01-02T08:00:00Z", before)
 	d.produce(n, "orders", "new")
 	d.expectRecords(n, "orders", "good", "new")
+}
+
+func restoreGroup(d *drill) {
+	n := d.cluster(kit.ClusterOptions{Combined: 1}).Node(1)
+	d.create(n, "orders", "1")
+	d.produce(n, "orders", "first")
+	d.commitOffset(n, "orders", 1)
+	d.produce(n, "orders", "second")
+	d.startBackup(n)("2")
+	before := time.Now().UTC().Format(time.RFC3339Nano)
+	d.commitOffset(n, "orders", 2)
+
+	d.read("restore.md#restore-a-group")
+	d.sh(n, d.take("--group")+" --execute", "billing", "readers", "20m", before)
+	d.expectOffset(n, "orders", 1)
 }

@@ -3,7 +3,6 @@ package manual
 import (
 	"fmt"
 	"strings"
-	"time"
 
 	"barnabas/test/kit"
 )
@@ -83,12 +82,13 @@ func promoteAndGoBack(d *drill) {
 	d.awaitStandby(standby, "orders", 2)
 
 	d.read("standby.md#run-a-drill")
+	d.expectRecords(standby, "orders", "first", "second")
+	d.find(d.run(standby, "verify-standby", "standby:9092", standby.Address()), `(?m)^readers\s(?s:.*)Nothing was changed`)
 	trial := d.startEmptyCluster(old)
-	confirmTrial := "--source-lost --confirm-cluster " + d.lastHostsClusterID()
 	d.sh(trial, "cp "+standby.Dir+"/standby.properties .")
 	stopTrial := d.background(trial, "barnabas standby", "drill:9092", trial.Address()+anyPort)
 	d.awaitStandby(trial, "orders", 2)
-	d.find(d.run(trial, "cluster promote", "drill:9092", trial.Address(), "--source-lost", confirmTrial), `(?m)^readers\s`)
+	d.find(d.run(trial, "--confirm-cluster", "drill:9092", trial.Address(), "CLUSTER-ID", d.lastHostsClusterID()), `(?m)^readers\s`)
 	d.produce(trial, "orders", "trial")
 	d.expectRecords(trial, "orders", "first", "second", "trial")
 	stopTrial()
@@ -97,7 +97,6 @@ func promoteAndGoBack(d *drill) {
 	d.produce(old, "orders", "third")
 	d.awaitStandby(standby, "orders", 3)
 	stopBackup()
-	beforeLoss := d.clock
 	d.produce(old, "orders", "unsaved")
 	d.must(old.Kill())
 
@@ -108,18 +107,20 @@ func promoteAndGoBack(d *drill) {
 	d.produce(standby, "orders", "fourth")
 	stopFollower()
 
-	d.read("standby.md#the-way-back")
+	d.read("standby.md#the-records-that-only-the-old-cluster-has")
 	d.start(old)
-	d.run(old, "barnabas consume", "source:9092", old.Address(), "2027-01-02T08:00:00Z", beforeLoss.UTC().Truncate(time.Millisecond).Format(time.RFC3339Nano))
-	d.find(d.file(old.Dir, "orders-old.jsonl"), `^.*"offset":2,.*"third".*\n.*"offset":3,.*"unsaved".*\n$`)
+	d.run(standby, "cluster lost-records", "standby:9092", standby.Address(), "source:9092", old.Address())
+	d.run(standby, "barnabas produce", "standby:9092", standby.Address())
+
+	// The way back has no command of its own.
 	d.loseDisk(old)
 	d.formatAndStart(old, "newnewnewnewnewnewnewA")
 	d.startStandby(standby, old)
-	d.awaitStandby(old, "orders", 4)
+	d.awaitStandby(old, "orders", 5)
 	d.switchAsPlanned(standby, old)
 	d.expectOffset(old, "orders", 1)
 	d.produce(old, "orders", "fifth")
-	d.expectRecords(old, "orders", "first", "second", "third", "fourth", "fifth")
+	d.expectRecords(old, "orders", "first", "second", "third", "fourth", "unsaved", "fifth")
 }
 
 func (d *drill) switchAsPlanned(source, standby *kit.Node) {
@@ -147,7 +148,7 @@ func promoteTopics(d *drill) {
 	addresses := []string{"standby:9092", standby.Address(), "source:9092", source.Address()}
 
 	d.read("standby.md#promote-chosen-topics")
-	d.find(d.sh(standby, d.take("cluster promote")+" --writers-stopped --idle-time 3s", addresses...), sameAtSource)
+	d.find(d.sh(standby, d.take("cluster promote")+" --idle-time 3s", addresses...), sameAtSource)
 	d.expectOffset(standby, "invoices", 1)
 	d.produce(standby, "invoices", "second")
 	d.expectRecords(standby, "invoices", "first", "second")

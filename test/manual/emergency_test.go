@@ -15,7 +15,7 @@ import (
 // emergencyPages are relative to docs/operate.
 var emergencyPages = []string{
 	"backup.md", "copy-directories.md", "damaged-files.md", "disks.md", "recover-quorum.md", "replace-node.md", "restore.md",
-	"restore-tiered.md", "standby.md", "troubleshooting.md", "truncated-records.md", movePage,
+	"standby.md", "troubleshooting.md", "truncated-records.md",
 }
 
 // drills lists each drill with the sections of which it must run every command. A page without
@@ -41,14 +41,15 @@ var drills = []struct {
 	{"continuous backup", setUpBackup, []string{"backup.md#set-it-up"}},
 	{"lost disk", replaceLostDisk, []string{"replace-node.md", "replace-node.md#replace-a-lost-disk"}},
 	{"new id", replaceWithNewID, []string{"replace-node.md#use-a-new-id"}},
-	{"bucket", restoreFromBucket, []string{"restore-tiered.md#restore-a-cluster"}},
-	{"restore of a cluster", restoreCluster, []string{"restore.md#run-a-drill"}},
+	{"bucket", restoreFromBucket, []string{"restore.md#restore-remote-segments"}},
+	{"restore of a cluster", restoreCluster, []string{"restore.md#restore-a-cluster"}},
 	{"restore of a topic", restoreTopic, []string{"restore.md#restore-a-deleted-topic", "restore.md#go-back-to-before-bad-records"}},
+	{"restore of a group", restoreGroup, []string{"restore.md#restore-a-group"}},
 	{"standby after a disaster", promoteAndGoBack, []string{
-		"standby.md#set-it-up", "standby.md#run-a-drill", "standby.md#after-a-disaster", "standby.md#the-way-back", "standby.md#a-planned-switch"}},
+		"standby.md#set-it-up", "standby.md#run-a-drill", "standby.md#after-a-disaster",
+		"standby.md#the-records-that-only-the-old-cluster-has", "standby.md#a-planned-switch"}},
 	{"topics of a standby", promoteTopics, []string{"standby.md#promote-chosen-topics", "standby.md#deleted-topics"}},
-	{"managed cluster", moveFromManaged, []string{
-		movePage + "#log-in", movePage + "#copy-the-topics", movePage + "#copy-the-schemas", movePage + "#switch"}},
+	{"managed cluster", moveFromManaged, []string{"backup.md#managed-services", "standby.md#move-from-a-managed-kafka"}},
 	{"blocked consumers", endTransactions, []string{"troubleshooting.md#a-transaction-blocks-consumers"}},
 	{"reports", readReports, []string{
 		"troubleshooting.md#old-records-are-not-deleted", "troubleshooting.md#a-group-is-stuck-or-keeps-rebalancing",
@@ -57,10 +58,10 @@ var drills = []struct {
 
 // notRun has the commands that no drill runs, with the reason.
 var notRun = map[command]string{
-	{"damaged-files.md#editing-and-copying-files", "cp -a"}:     "It names a way to copy, and the drill of a backup uses it.",
-	{"damaged-files.md#editing-and-copying-files", "rsync -aX"}: "It names a way to copy, and has no arguments.",
-	{"damaged-files.md#editing-and-copying-files", "sed -i"}:    "It names a way to edit, and has no arguments.",
-	{"restore.md#run-a-drill", "barnabas dev --kafka-only"}:     "It names one way to start a cluster, which the tests of dev run.",
+	{"damaged-files.md#editing-and-copying-files", "cp -a"}:       "It names a way to copy, and the drill of a backup uses it.",
+	{"damaged-files.md#editing-and-copying-files", "rsync -aX"}:   "It names a way to copy, and has no arguments.",
+	{"damaged-files.md#editing-and-copying-files", "sed -i"}:      "It names a way to edit, and has no arguments.",
+	{"restore.md#restore-a-cluster", "barnabas dev --kafka-only"}: "It names one way to start a cluster, which the tests of dev run.",
 }
 
 // command is a fenced block or inline code of a page.

@@ -143,7 +143,8 @@ func documentedDefaults(t *testing.T) (facts []string) {
 
 // pageOfDefaults returns the file that has the defaults which the baseline lists under a page.
 func pageOfDefaults(t *testing.T, page string) string {
-	moved := map[string]string{"streams/running": "streams/properties", "operate/tiered-storage": "operate/tiered-storage-stores"}
+	moved := map[string]string{"streams/running": "streams/properties", "operate/tiered-storage": "operate/tiered-storage-stores",
+		"operate/standby-monitoring": "reference/standby"}
 	return filepath.Join(tree(t), "docs", cmp.Or(moved[page], page)+".md")
 }
 

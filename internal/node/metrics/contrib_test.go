@@ -14,7 +14,6 @@ const (
 	alerts    = "../../../contrib/prometheus/alerts.yml"
 	operate   = "../../../docs/operate/alerts.md"
 	ofBackup  = "../../../docs/operate/backup-monitoring.md"
-	ofStandby = "../../../docs/operate/standby-monitoring.md"
 )
 
 var metricName = regexp.MustCompile(`\b(?:kafka|barnabas|process|go|node)_[a-z0-9_]+`)
@@ -86,7 +85,7 @@ func TestAlertsNameWhatIsServed(t *testing.T) {
 		t.Fatal(err)
 	}
 	var advice []byte
-	for _, page := range []string{operate, ofBackup, ofStandby} {
+	for _, page := range []string{operate, ofBackup} {
 		text, err := os.ReadFile(page)
 		if err != nil {
 			t.Fatal(err)

@@ -8,7 +8,7 @@ import (
 	"barnabas/internal/backup/standby"
 )
 
-// standbyNamespace begins the name of each metric. docs/operate/standby-monitoring.md lists them.
+// standbyNamespace begins the name of each metric. docs/operate/backup-monitoring.md lists them.
 const standbyNamespace = "barnabas_standby"
 
 // collect serves times instead of ages, so that Prometheus can compute the lag while the service is down or

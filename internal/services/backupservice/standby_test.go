@@ -56,7 +56,7 @@ func TestAStandbyReportsWhatItFollows(t *testing.T) {
 		t.Errorf("the status is %+v", report)
 	}
 	i.wantReadiness(http.StatusOK)
-	checkNamesOfMetrics(t, i, standbyNamespace, "docs/operate/standby-monitoring.md")
+	checkNamesOfMetrics(t, i, standbyNamespace, "docs/operate/backup-monitoring.md")
 
 	admin := must(client.NewAdmin(client.Properties{"bootstrap.servers": source.Addr()}))
 	check(t, errors.Join(admin.DeleteTopics(t.Context(), "mistake"), admin.Close()))
