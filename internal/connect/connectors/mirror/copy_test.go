@@ -13,6 +13,7 @@ import (
 	"barnabas/connect"
 	"barnabas/internal/base/testwait"
 	"barnabas/internal/connect/connectors/connectortest"
+	"barnabas/internal/protocol/kafka"
 	"barnabas/kafkatest"
 )
 
@@ -71,7 +72,9 @@ func TestDenialsAreCopiedUnchanged(t *testing.T) {
 
 func TestOnlyMirrorMakersOwnTopicsAndChosenConfigurationsAreCreated(t *testing.T) {
 	t.Parallel()
-	a := newSite(t, kafkatest.Topic("t", 1, "retention.ms=-1", "message.timestamp.type=LogAppendTime"))
+	// The source is a standby, whose keys would hold the remote topic too.
+	a := newSite(t, kafkatest.Topic("t", 1, "retention.ms=-1", "message.timestamp.type=LogAppendTime",
+		kafka.RestoreInProgressKey+"=true", kafka.RestoreFollowsKey+"=npRIs8SrQSeJeDnISxusFA", kafka.RestoreReadableKey+"=true"))
 	c := configured(t, "source.cluster.bootstrap.servers", a.Addr(), "target.cluster.bootstrap.servers", a.Addr(),
 		"topics", "t", "replication.factor", "1", "offset-syncs.topic.replication.factor", "1")
 	testwait.Equal(t, "a plan", "<nil>", func() string {

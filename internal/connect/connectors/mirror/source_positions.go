@@ -162,6 +162,7 @@ func (t *sourceTask) followIDs(ctx context.Context, batch connect.Batch, polled 
 		default:
 			delete(polled, name)
 			if err := t.moveToSuccessor(ctx, p, id); errors.Is(err, recreation.ErrRestoring) {
+				t.task.WarnOnce("the task waits for a topic that has a new id", "topic", p.Topic, "reason", err.Error())
 				restoring[p.Topic] = id
 				t.followAt = time.Now().Add(restorePause)
 			} else if err != nil {

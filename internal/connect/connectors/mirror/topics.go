@@ -10,6 +10,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/clientkit/adminops"
+	"barnabas/internal/protocol/kafka"
 )
 
 // createInternalTopic creates a compacted topic with one partition unless it exists. It asks
@@ -121,6 +122,7 @@ func (c *sourceConnector) copiedConfigs(ctx context.Context, source *client.Admi
 			case err != nil:
 				return nil, err
 			case excluded || e.ReadOnly || e.Sensitive || e.Null:
+			case isHoldKey(e.Name):
 			case c.isInheritedRetention(e):
 				config.inherited[e.Name] = e.Value
 			case e.Source == "STATIC_BROKER_CONFIG":
@@ -133,6 +135,12 @@ func (c *sourceConnector) copiedConfigs(ctx context.Context, source *client.Admi
 		configs[topic] = config
 	}
 	return configs, nil
+}
+
+// isHoldKey reports whether a key is one with which a restore or a standby holds a topic. A remote topic with it
+// would refuse the copies.
+func isHoldKey(name string) bool {
+	return name == kafka.RestoreInProgressKey || name == kafka.RestoreFollowsKey || name == kafka.RestoreReadableKey
 }
 
 // changesFrom returns what turns a remote topic's present configuration into this one.

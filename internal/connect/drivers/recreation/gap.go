@@ -33,6 +33,9 @@ func FindGap(ctx context.Context, consumer *client.Consumer, conn kmsg.Requestor
 		return Gap{}, err
 	}
 	origin, err := topics[p.Topic].ReadOrigin(ctx, conn)
+	if errors.Is(err, errFollowed) {
+		err = nil // Only a promotion leaves offsets unused.
+	}
 	missed := origin.Details.Gaps[p.Partition].Count(kafka.Offset(position), kafka.Offset(starts[p]))
 	return Gap{TopicPartition: p, Position: position, Start: starts[p], Missed: missed}, err
 }

@@ -60,6 +60,9 @@ func Describe(ctx context.Context, conn kmsg.Requestor, partitions ...client.Top
 // ErrRestoring means that a topic has no origin yet, because its restore records that at its end.
 var ErrRestoring = errors.New("its restore or promotion has not finished")
 
+// errFollowed is ErrRestoring for a topic that clients may already read.
+var errFollowed = fmt.Errorf("%w: the topic belongs to a standby, so which records it shares with the source's topic is known only after barnabas cluster promote", ErrRestoring)
+
 // ReadOrigin returns the origin of a topic. It sends a request only for a restored one.
 func (t Topic) ReadOrigin(ctx context.Context, conn kmsg.Requestor) (Origin, error) {
 	if !t.Restored {
@@ -71,6 +74,9 @@ func (t Topic) ReadOrigin(ctx context.Context, conn kmsg.Requestor) (Origin, err
 	}
 	if err == nil && configs[kafka.RestoreInProgressKey] == "true" {
 		err = ErrRestoring
+		if configs[kafka.RestoreFollowsKey] != "" {
+			err = errFollowed
+		}
 	}
 	id, idErr := kafka.ParseUUID(t.ID)
 	if err := errors.Join(err, idErr); err != nil {
@@ -83,7 +89,7 @@ func (t Topic) ReadOrigin(ctx context.Context, conn kmsg.Requestor) (Origin, err
 func (t Topic) readRestoreConfigs(ctx context.Context, conn kmsg.Requestor) (map[string]string, error) {
 	request := kmsg.NewPtrDescribeConfigsRequest()
 	request.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: t.Name,
-		ConfigNames: []string{kafka.RestoreGapsKey, kafka.RestoreInProgressKey}}}
+		ConfigNames: []string{kafka.RestoreGapsKey, kafka.RestoreInProgressKey, kafka.RestoreFollowsKey}}}
 	response, err := request.RequestWith(ctx, conn)
 	if err != nil {
 		return nil, err

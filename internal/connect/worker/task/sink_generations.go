@@ -54,11 +54,15 @@ func (s *sink) findGeneration(ctx context.Context, history offsets.Set, topic re
 	if generation, found := earlier[topic.ID]; found {
 		return generation, nil
 	}
-	origin, err := s.TopicOrigin(ctx, topic.Name)
-	if err != nil {
-		return 0, err
+	// The first topic of a name needs no origin, which the topic of a standby does not have yet.
+	var generation int64
+	if len(earlier) > 0 {
+		origin, err := s.TopicOrigin(ctx, topic.Name)
+		if err != nil {
+			return 0, err
+		}
+		generation = nextGeneration(earlier, origin)
 	}
-	generation := nextGeneration(earlier, origin)
 	subject := connect.Position{"topic": topic.Name, "topic_id": topic.ID}
 	return generation, s.owner.runner.storeHistory(ctx, s.Name, subject, connect.Position{"generation": generation})
 }

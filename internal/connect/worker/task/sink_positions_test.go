@@ -270,3 +270,23 @@ func TestHistoryKeepsItsFormat(t *testing.T) {
 		}
 	}
 }
+
+func TestANewSinkGetsTheBaseOfAStandbysTopic(t *testing.T) {
+	w := newWorld(t, false)
+	configs := restoredFrom(kafka.UUID{}, 0)
+	configs[kafka.RestoreInProgressKey] = "true"
+	configs[kafka.RestoreFollowsKey] = "npRIs8SrQSeJeDnISxusFA"
+	configs[kafka.RestoreReadableKey] = "true"
+	w.replaceData(configs)
+	outcome := "not opened"
+	w.open = func(task connect.SinkTask) error {
+		bases, err := recreation.OffsetBases(t.Context(), task)
+		w.locked(func() { outcome = fmt.Sprint(bases[data.Topic], " ", err) })
+		return err
+	}
+	w.start(sinkConfig())
+	testwait.Equal(t, "the base", "0 <nil>", func() (text string) {
+		w.locked(func() { text = outcome })
+		return text
+	})
+}
