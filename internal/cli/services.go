@@ -54,8 +54,8 @@ func standbyService(ctx context.Context, args []string, s Streams) int {
 	return runService(ctx, args, s, run.Service{Name: "standby", Variables: imagevars.Standby(),
 		About: "Applies each restore point of barnabas backup to a standby cluster, with the same offsets. It needs\n" +
 			"bootstrap.servers, which is the standby, and store, the backup's URL, which it only reads. It serves its\n" +
-			"status and metrics on http://127.0.0.1:8085 unless listeners is set. The topics serve no client until\n" +
-			"barnabas cluster promote releases them.",
+			"status and metrics on http://127.0.0.1:8085 unless listeners is set. Clients can read the topics, but\n" +
+			"cannot write to them until barnabas cluster promote releases them.",
 		Run: func(ctx context.Context, properties map[string]string, env httpd.Environment) error {
 			return backupservice.RunStandby(ctx, cloud.Open, properties, env)
 		}})

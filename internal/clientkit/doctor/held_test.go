@@ -23,10 +23,13 @@ func TestAStandbysTopicsAreOnlyNoted(t *testing.T) {
 	e := &exam{topics: map[string]balance.Settings{
 		"released": {kafka.RestoreFollowsKey: {Value: source}},
 		"followed": {kafka.RestoreFollowsKey: {Value: source}, kafka.RestoreInProgressKey: {Value: "true"}},
+		"readable": {kafka.RestoreFollowsKey: {Value: source}, kafka.RestoreInProgressKey: {Value: "true"}, kafka.RestoreReadableKey: {Value: "true"}},
 	}}
 	e.judgeHeldTopics()
-	expectFindings(t, e, "Topics of a standby")
-	if f := e.report.Findings[0]; f.Severity != Note || !slices.Equal(f.Examples, []string{"followed"}) || strings.Contains(f.Action, "delete") {
-		t.Errorf("the finding is %+v", f)
+	expectFindings(t, e, "Topics of a standby, which can be read", "Topics of a standby that cannot be read")
+	for i, topic := range []string{"readable", "followed"} {
+		if f := e.report.Findings[i]; f.Severity != Note || !slices.Equal(f.Examples, []string{topic}) || strings.Contains(f.Action, "delete") {
+			t.Errorf("the finding is %+v", f)
+		}
 	}
 }

@@ -88,7 +88,7 @@ func (e *exam) checkPartitions(ctx context.Context) {
 		}
 	}
 	e.topics, err = balance.ReadSettings(ctx, e.bootstrap, kmsg.ConfigResourceTypeTopic, e.state.Topics(), minISRKey, uncleanKey, remoteStorageKey, kafka.RestoreInProgressKey, kafka.RestoreFollowsKey,
-		topicFlushKey, balance.LeaderReplicasKey, balance.FollowerReplicasKey)
+		kafka.RestoreReadableKey, topicFlushKey, balance.LeaderReplicasKey, balance.FollowerReplicasKey)
 	if err != nil {
 		e.skipped("min.insync.replicas and the throttles of topics", err)
 	}

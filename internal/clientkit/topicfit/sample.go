@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"barnabas/client"
+	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
@@ -32,15 +33,20 @@ const (
 )
 
 // ReadSample returns a few recent records of a topic. It uses no group and retries nothing. Whatever fails only
-// makes the sample smaller (invariant 1). unavailable is set if a leader withholds its offsets, as during a restore.
-func ReadSample(ctx context.Context, engine adminconn.Engine, topic string) (recent []client.Record, unavailable bool) {
+// makes the sample smaller (invariant 1). mayBeHeld is set if a restore or a standby has created the topic, or a leader
+// withholds its offsets, as during a restore.
+func ReadSample(ctx context.Context, engine adminconn.Engine, topic string) (recent []client.Record, mayBeHeld bool) {
 	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
 	request := adminconn.MetadataRequest([]string{topic})
 	request.IncludeTopicAuthorizedOperations = true
 	response, err := request.RequestWith(ctx, engine)
-	if err != nil || len(response.Topics) != 1 || !mayRead(response.Topics[0].AuthorizedOperations) {
+	if err != nil || len(response.Topics) != 1 {
 		return nil, false
+	}
+	isRestored := adminops.IsRestored(response.Topics[0])
+	if !mayRead(response.Topics[0].AuthorizedOperations) {
+		return nil, isRestored
 	}
 	leaders := leadersOf(engine, topic, response.Topics[0])
 	found := make([][]client.Record, len(leaders))
@@ -49,7 +55,7 @@ func ReadSample(ctx context.Context, engine adminconn.Engine, topic string) (rec
 		readers.Go(func() { found[i] = l.readRecent(ctx) })
 	}
 	readers.Wait()
-	return slices.Concat(found...), slices.ContainsFunc(leaders, func(l *leader) bool { return l.unavailable })
+	return slices.Concat(found...), isRestored || slices.ContainsFunc(leaders, func(l *leader) bool { return l.unavailable })
 }
 
 // mayRead spares a user who may only write a Fetch that the broker would log as denied. A broker that does not

@@ -38,8 +38,8 @@ func findTarget(c *short.Call, reader *recordline.Reader) (*target, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	recent, unavailable := topicfit.ReadSample(c.Context, admin.Conn.Engine, topic)
-	if unavailable {
+	recent, mayBeHeld := topicfit.ReadSample(c.Context, admin.Conn.Engine, topic)
+	if mayBeHeld {
 		c.WarnOfRestore(adminops.RestoringTopics(c.Context, admin.Admin, topic))
 	}
 	t := &target{placement: newPlacement(c, recent, len(described[topic].Partitions)), allowsExpired: c.Has("allow-expired")}

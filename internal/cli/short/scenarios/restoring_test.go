@@ -59,3 +59,33 @@ func TestConsumeAndProduceSayThatTheyWaitForARestore(t *testing.T) {
 		t.Errorf("after the restore a command has failed, and consume has printed %q", printed)
 	}
 }
+
+func TestCommandsReadAStandbyAndExplainWhatItRefuses(t *testing.T) {
+	s := startRestoring(t)
+	followed := " --config " + kafka.RestoreInProgressKey + "=true --config " + kafka.RestoreFollowsKey + "=npRIs8SrQSeJeDnISxusFA" +
+		" --config " + kafka.RestoreLeaderEpochKey + "=1000000"
+	s.expect(0, "topic create open"+followed+" --config "+kafka.RestoreReadableKey+"=true")
+	s.expect(0, "topic create app-counts-changelog"+followed)
+	s.expect(0, "topic create app-words-repartition"+followed)
+	s.expect(0, "topic describe open", "0 1 1 1 0 0", "!a standby")
+	s.expect(1, "topic describe app-counts-changelog", "a standby for the topic app-counts-changelog,", "cannot be read now")
+	const onlyRead = "a standby for the topic open, which can only be read"
+	s.expect(1, "topic empty open --yes", onlyRead)
+	s.stage.Act("commit app open 0")
+	s.stage.Act("commit app app-words-repartition 0")
+	s.expect(0, "group describe app", "open 0 0 0 0", "app-words-repartition 0 0 0 0")
+
+	stderr := &testwait.Log{}
+	streams := tool.IO{Context: t.Context(), Stdin: strings.NewReader("hello\n"), Stdout: &testwait.Log{}, Stderr: stderr}
+	args := []string{"open", "-b", s.address}
+	if exit := short.Run(consume.Command(), args, streams); exit != 0 || strings.Contains(stderr.String(), "standby") {
+		t.Errorf("consume has ended with %d: %s", exit, stderr)
+	}
+	produced := make(chan int, 1)
+	go func() { produced <- short.Run(produce.Command(), args, streams) }()
+	testwait.Contains(t, stderr.String, onlyRead, "waits")
+	s.expect(0, "topic alter open --delete "+kafka.RestoreInProgressKey)
+	if exit := <-produced; exit != 0 {
+		t.Errorf("produce has ended with %d: %s", exit, stderr)
+	}
+}

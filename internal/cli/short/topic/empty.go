@@ -43,6 +43,13 @@ func empty(c *short.Call) error {
 	if err != nil {
 		return err
 	}
+	var names []string
+	for _, t := range topics {
+		names = append(names, *t.Topic)
+	}
+	if err := adminops.CheckNotFollowed(c.Context, admin.Admin, names...); err != nil {
+		return err
+	}
 	if err := checkEmptiable(c.Context, admin, topics); err != nil {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/cli/options"
 	"barnabas/internal/cli/tool"
+	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -99,7 +100,9 @@ func getOffsets(set *options.Set, o tool.IO) error {
 		return tool.WithHint(errors.New("Could not match any topic-partitions with the specified filters"), "barnabas topics --describe lists the topics and their partitions.")
 	}
 	warnOfMissingLeaders(admin, listed, partitions)
+	stopWatching := warnOfClosedTopics(admin, partitions)
 	offsets, err := admin.ListOffsets(o.Context, client.TimestampOffset(time.UnixMilli(timestamp)), partitions...)
+	stopWatching()
 	failed, err := tool.ResourceErrors(err, "partition ")
 	if err != nil {
 		return err
@@ -108,6 +111,17 @@ func getOffsets(set *options.Set, o tool.IO) error {
 		o.Warnf("Skipping partition %s: %s", name, failed[name])
 	}
 	return printOffsets(o, offsets, asJSON)
+}
+
+// warnOfClosedTopics explains the wait for topics that a restore or a standby keeps closed, until stop is called.
+func warnOfClosedTopics(admin *tool.Admin, partitions []client.TopicPartition) (stop func()) {
+	var topics []string
+	for _, p := range partitions {
+		topics = append(topics, p.Topic)
+	}
+	return adminops.WatchRestores(admin.IO.Context, admin.Admin, tool.SortedSet(topics), func(closed []adminops.HeldTopic) {
+		admin.IO.Warnf("%v This command waits for it until its timeout.", adminops.RestoreInProgress(closed...))
+	})
 }
 
 // warnOfMissingLeaders explains the wait for those of partitions that have no leader.
