@@ -74,7 +74,9 @@ export function TopicPage() {
           <>
             {topic.standby && (
               <Notice title="This is a standby’s topic.">
-                It follows the source’s backup, and cannot be read or written until <code>barnabas cluster promote</code> releases it.
+                It follows the source’s backup, and cannot be written until <code>barnabas cluster promote</code> releases it.
+                {topic.closed &&
+                  ' It cannot be read now: it is being loaded, is an internal topic of a service or a Streams application, or has a problem that the overview names.'}
               </Notice>
             )}
             <div className="topic-facts">
@@ -98,7 +100,7 @@ export function TopicPage() {
                 <Link to={`/acls?q=${q}`}>Permissions</Link>
               </nav>
             </div>
-            {tab === 'messages' && !topic.standby && <Messages key={emptied} topic={name} partitions={topic.partitions} />}
+            {tab === 'messages' && !topic.closed && <Messages key={emptied} topic={name} partitions={topic.partitions} />}
             {tab === 'partitions' && <Partitions topic={topic} />}
             {tab === 'configuration' && <Configuration topic={topic} />}
             {tab === 'retention' && <Retention name={name} />}

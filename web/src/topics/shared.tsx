@@ -30,6 +30,7 @@ export interface TopicStats {
   retentionBytes: string;
   tiered: boolean;
   standby: boolean;
+  closed: boolean;
 }
 
 export interface Partition {
@@ -69,7 +70,7 @@ export function HealthBadges({ topic, stats }: { topic: Summary; stats: TopicSta
         {CONDITIONS[c].label}: {formatCount(topic.conditions[c])} of {formatCount(topic.partitions)}
       </Badge>
     ));
-  const confirmed = topic.partitions > 0 && stats !== undefined && (stats.records !== null || stats.standby);
+  const confirmed = topic.partitions > 0 && stats !== undefined && (stats.records !== null || stats.closed);
   return confirmed ? <Badge tone="ok">{CONDITIONS.inSync.label}</Badge> : <Unknown reason="Not every leader has responded" />;
 }
 

@@ -35,3 +35,14 @@ func TestRequestsSayThatATopicIsAStandbys(t *testing.T) {
 		}
 	}
 }
+
+func TestAReadableTopicOfAStandbyIsSearchedButNotWritten(t *testing.T) {
+	t.Parallel()
+	c, _ := start(t, 1, nil, kafkatest.Topic("held", 1, kafka.RestoreInProgressKey+"=true", kafka.RestoreFollowsKey+"=npRIs8SrQSeJeDnISxusFA", kafka.RestoreReadableKey+"=true"))
+	for path, isRefused := range map[string]bool{"search": false, "records": true} {
+		status := c.Do("POST", "/api/topics/held/"+path, object{}, nil)
+		if (status != 200) != isRefused || strings.Contains(string(c.Body), "held, which can only be read") != isRefused {
+			t.Errorf("%s: status %d, %s", path, status, c.Body)
+		}
+	}
+}

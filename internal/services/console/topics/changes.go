@@ -173,6 +173,9 @@ func deleteRecords(r *backend.Request, t kmsg.MetadataResponseTopic) (any, error
 	if err := r.Require(basisOf(t), "The topic "+*t.Topic); err != nil {
 		return nil, err
 	}
+	if err := adminops.CheckNotFollowed(r.Context(), r.Admin, *t.Topic); err != nil {
+		return nil, err
+	}
 	const highWatermark = -1
 	before := map[client.TopicPartition]int64{}
 	for _, p := range t.Partitions {

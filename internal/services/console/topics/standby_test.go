@@ -12,12 +12,15 @@ import (
 func TestOnlyFollowedTopicsAreMarkedAsAStandbys(t *testing.T) {
 	t.Parallel()
 	const held = kafka.RestoreInProgressKey + "=true"
-	node := testnode.Start(t, kafkatest.Topic("restored", 1, held), kafkatest.Topic("followed", 1, held, kafka.RestoreFollowsKey+"=npRIs8SrQSeJeDnISxusFA"))
+	const follows = kafka.RestoreFollowsKey + "=npRIs8SrQSeJeDnISxusFA"
+	node := testnode.Start(t, kafkatest.Topic("restored", 1, held), kafkatest.Topic("followed", 1, held, follows),
+		kafkatest.Topic("readable", 1, held, follows, kafka.RestoreReadableKey+"=true"))
 	c := consoletest.Start(t, map[string]string{"bootstrap.servers": node.Addr()})
-	for name, want := range map[string]bool{"restored": false, "followed": true} {
-		var topic struct{ Standby bool }
+	type marks struct{ Standby, Closed bool }
+	for name, want := range map[string]marks{"restored": {}, "followed": {Standby: true, Closed: true}, "readable": {Standby: true}} {
+		var topic marks
 		c.Must("GET", "/api/topics/"+name, nil, &topic)
-		if topic.Standby != want {
+		if topic != want {
 			t.Errorf("%s: %s", name, c.Body)
 		}
 	}

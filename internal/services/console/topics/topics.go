@@ -206,8 +206,10 @@ type stats struct {
 	RetentionBytes string `json:"retentionBytes"`
 	// Tiered says that Bytes leaves out the remote segments.
 	Tiered bool `json:"tiered"`
-	// Standby says that the topic follows a backup, and serves no client until it is promoted.
+	// Standby says that the topic follows a backup, and takes no writes until it is promoted.
 	Standby bool `json:"standby"`
+	// Closed says that such a topic cannot be read either.
+	Closed bool `json:"closed"`
 }
 
 func collectStats(r *backend.Request, topics ...kmsg.MetadataResponseTopic) (map[string]stats, measures) {
@@ -221,6 +223,7 @@ func collectStats(r *backend.Request, topics ...kmsg.MetadataResponseTopic) (map
 	result := map[string]stats{}
 	for i, t := range topics {
 		s := stats{Records: total(m.records, t), Bytes: total(m.sizes, t), Standby: adminops.IsFollowed(described[resources[i]])}
+		s.Closed = s.Standby && !adminops.IsReadableOnStandby(described[resources[i]])
 		for _, entry := range described[resources[i]] {
 			switch entry.Name {
 			case "cleanup.policy":
@@ -282,7 +285,7 @@ func describe(r *backend.Request, t kmsg.MetadataResponseTopic) (any, error) {
 	if m.configsErr != nil && !httpd.HasStatus(backend.HTTPError(m.configsErr), 403) {
 		d.Lacks("the configuration", m.configsErr)
 	}
-	if unread := len(t.Partitions) - len(m.records); unread > 0 && !d.Standby {
+	if unread := len(t.Partitions) - len(m.records); unread > 0 && !d.Closed {
 		d.Lacks(fmt.Sprintf("the offsets of %d of %d partitions", unread, len(t.Partitions)), errors.New("no leader has reported them"))
 	}
 	for _, p := range t.Partitions {
