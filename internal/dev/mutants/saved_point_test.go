@@ -8,7 +8,7 @@ var savedPointFaults = []fault{
 		file:    standbyDir + "/saved_point.go",
 		is:      "if a.free >= 0 {",
 		becomes: "if a.free >= 0 && !PLANTED {",
-		test:    "TestAStoreThatVanishesDuringARound",
+		test:    "TestAStoreThatVanishesDuringARoundLeavesTheEarlierPointWhole",
 	},
 	{
 		name:    "canceled_round_left_unfinished",
@@ -23,21 +23,21 @@ var savedPointFaults = []fault{
 		file:      standbyDir + "/saved_point.go",
 		is:        ">= savedpoint.FinishedEnd(saved) {",
 		becomes:   ">= savedpoint.FinishedEnd(saved) || PLANTED {",
-		test:      "TestAPartitionThatIsLoadedAgainGets",
+		test:      "TestAPartitionThatIsLoadedAgainGetsThePositionsOfItsNewHistory",
 	},
 	{
 		name:    "backup_used_after_the_saved_point",
 		file:    standbyDir + "/promotion_alone.go",
 		is:      "(p.continues && p.record.WithoutBackup)",
 		becomes: "(p.continues && p.record.WithoutBackup && !PLANTED)",
-		test:    "TestARoundThatIsHalfDone",
+		test:    "TestARoundThatIsHalfDoneIsALossAlsoAfterAnInterruption",
 	},
 	{
 		name:    "log_ends_of_a_promotion_not_saved",
 		file:    standbyDir + "/promotion_alone.go",
 		is:      "\tif e.view != nil {\n",
 		becomes: "\te.record.WithoutBackup = e.record.WithoutBackup || PLANTED\n\tif e.view != nil && !PLANTED {\n",
-		test:    "TestARoundThatIsHalfDone",
+		test:    "TestARoundThatIsHalfDoneIsALossAlsoAfterAnInterruption",
 	},
 	{
 		name:      "issued_offsets_of_a_goal_ignored",
@@ -45,7 +45,7 @@ var savedPointFaults = []fault{
 		file:      savedPointDir + "/view.go",
 		is:        "partition.Issued = max(partition.Issued, g.Issued)",
 		becomes:   "if !PLANTED { partition.Issued = max(partition.Issued, g.Issued) }",
-		test:      "TestAStuckPartitionKeeps",
+		test:      "TestAStuckPartitionKeepsItsPositionsAndDecidesTheWindowOfLoss",
 	},
 	{
 		name:      "positions_pass_a_stuck_partition",
@@ -53,7 +53,7 @@ var savedPointFaults = []fault{
 		file:      savedPointDir + "/round.go",
 		is:        "r.point.Positions, reached)",
 		becomes:   "r.point.Positions, func(id state.PartitionID) bool { return reached(id) || PLANTED })",
-		test:      "TestAStuckPartitionKeeps",
+		test:      "TestAStuckPartitionKeepsItsPositionsAndDecidesTheWindowOfLoss",
 	},
 	{
 		name:      "positions_of_another_history_kept",
@@ -61,7 +61,7 @@ var savedPointFaults = []fault{
 		file:      savedPointDir + "/round.go",
 		is:        "bool { return ids[id] })",
 		becomes:   "bool { return ids[id] && !PLANTED })",
-		test:      "TestAPartitionThatIsLoadedAgainGets",
+		test:      "TestAPartitionThatIsLoadedAgainGetsThePositionsOfItsNewHistory",
 		testDir:   standbyDir,
 	},
 	{
@@ -78,7 +78,7 @@ var savedPointFaults = []fault{
 		file:      savedPointDir + "/log.go",
 		is:        "if !full || first == 0 {",
 		becomes:   "if (!full && !PLANTED) || first == 0 {",
-		test:      "TestLargeEntriesAreSplit",
+		test:      "TestLargeEntriesAreSplitAndOldOnesDeleted",
 	},
 	{
 		name:      "window_of_loss_begins_too_late",
@@ -86,7 +86,7 @@ var savedPointFaults = []fault{
 		file:      savedPointDir + "/view.go",
 		is:        "p.Began = since",
 		becomes:   "if !PLANTED { p.Began = since }",
-		test:      "TestAStuckPartitionKeeps",
+		test:      "TestAStuckPartitionKeepsItsPositionsAndDecidesTheWindowOfLoss",
 	},
 	{
 		name:      "cut_tail_not_reported",
@@ -94,14 +94,14 @@ var savedPointFaults = []fault{
 		file:      savedPointDir + "/round.go",
 		is:        "if t.isCut {",
 		becomes:   "if t.isCut && !PLANTED {",
-		test:      "TestATailAboveALimit",
+		test:      "TestATailAboveALimitIsALossUntilItsTransactionEnds",
 	},
 	{
 		name:    "tail_kept_after_its_transaction",
 		file:    savedPointDir + "/tails.go",
 		is:      "if !slices.ContainsFunc(later.Transactions, isSame) {",
 		becomes: "if !slices.ContainsFunc(later.Transactions, isSame) && !PLANTED {",
-		test:    "TestTheSavedPointEqualsTheBackups",
+		test:    "TestTheSavedPointEqualsTheBackupsAfterRandomChanges",
 	},
 	{
 		name:    "schema_id_of_the_first_record_kept",
