@@ -27,6 +27,7 @@ type settings struct {
 	groups   map[string]state.Group
 	defaults map[string]string
 	withheld []string
+	brokers  state.BrokerSettings
 	diagnostics
 	// transient is set if something could not be read for a reason that may be temporary, so that the next round tries
 	// again.
@@ -68,7 +69,7 @@ func (a *admin) settings(ctx context.Context, old settings, listed map[string]in
 	s := old
 	s.diagnostics = diagnostics{}
 	s.transient = false
-	for _, read := range []func(context.Context, *settings){a.readACLs, a.readQuotas, a.readUsers, a.readDefaults, a.readGroupConfigs} {
+	for _, read := range []func(context.Context, *settings){a.readACLs, a.readQuotas, a.readUsers, a.readDefaults, a.readBrokers, a.readGroupConfigs} {
 		limited, cancel := context.WithTimeout(ctx, adminTimeout)
 		read(limited, &s)
 		cancel()
@@ -132,4 +133,17 @@ func (a *admin) readDefaults(ctx context.Context, s *settings) {
 		}
 	}
 	sorting.Sort(s.withheld)
+}
+
+// brokerTimeout keeps a broker that has just died from delaying the round.
+const brokerTimeout = 2 * time.Second
+
+// readBrokers reads the settings that a restore compares with its target's. They are not restored, and many
+// vendors hide them, so a failure is no lack.
+func (a *admin) readBrokers(ctx context.Context, s *settings) {
+	ctx, cancel := context.WithTimeout(ctx, brokerTimeout)
+	defer cancel()
+	if brokers, err := a.Brokers(ctx); err == nil && brokers.Described {
+		s.brokers = brokers.ClientFacing
+	}
 }

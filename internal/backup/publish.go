@@ -222,6 +222,7 @@ func (r *round) nextState() *state.State {
 	next.Cluster = r.cluster
 	next.Cluster.Defaults = r.settings.defaults
 	next.Cluster.Withheld = r.settings.withheld
+	next.Cluster.Brokers = r.settings.brokers
 	next.Access = r.settings.access
 	next.Positions = r.positions
 	maps.Copy(next.Groups, r.settings.groups)

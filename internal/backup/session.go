@@ -114,7 +114,7 @@ func (s *session) resume() {
 	s.cluster = last.Cluster
 	s.cluster.Chosen = true
 	s.cluster.IntervalMs = s.Interval.Milliseconds()
-	s.settings = settings{access: last.Access, groups: last.ConfiguredGroups(), defaults: last.Cluster.Defaults, withheld: last.Cluster.Withheld}
+	s.settings = settings{access: last.Access, groups: last.ConfiguredGroups(), defaults: last.Cluster.Defaults, withheld: last.Cluster.Withheld, brokers: last.Cluster.Brokers}
 	s.positions = last.Positions
 	s.deleted = map[state.ID]state.Deleted{}
 	maps.Copy(s.deleted, last.Deleted)

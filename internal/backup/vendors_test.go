@@ -49,8 +49,8 @@ type vendorSite struct {
 	committed int
 }
 
-func startVendorSite(t *testing.T, v vendor) *vendorSite {
-	node := testnode.Start(t, kafkatest.Topic("plain", 1), kafkatest.Topic("table", 1, "cleanup.policy=compact"))
+func startVendorSite(t *testing.T, v vendor, options ...kafkatest.Option) *vendorSite {
+	node := testnode.Start(t, append(options, kafkatest.Topic("plain", 1), kafkatest.Topic("table", 1, "cleanup.policy=compact"))...)
 	s := &vendorSite{t: t, mock: startVendorMock(t, v, node.Addr()), direct: connect(t, node)}
 	s.plain = openProducer(t, s.direct, client.Properties{"linger.ms": "0"})
 	s.transactional = openProducer(t, s.direct, client.Properties{"transactional.id": "app", "linger.ms": "0"})

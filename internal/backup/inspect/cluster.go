@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 
 	"barnabas/client"
 	"barnabas/internal/backup/state"
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/adminconn"
 	"barnabas/internal/protocol/kafka"
 )
@@ -108,6 +110,8 @@ type Config struct {
 	ClusterDefaults []string
 	// hidden has the names of the sensitive keys.
 	hidden []string
+	// set has the names of the keys that are not left at the product's default.
+	set []string
 }
 
 // Tiered reports whether the topic has remote storage.
@@ -159,6 +163,9 @@ func configOf(entries []client.ConfigEntry) Config {
 		}
 		value := state.TranslateConfig(e.Name, e.Value)
 		config.Effective[e.Name] = value
+		if e.Source != "DEFAULT_CONFIG" {
+			config.set = append(config.set, e.Name)
+		}
 		if e.Source == "DYNAMIC_DEFAULT_BROKER_CONFIG" {
 			config.ClusterDefaults = append(config.ClusterDefaults, e.Name)
 		}
@@ -182,6 +189,8 @@ type Brokers struct {
 	MayAllowIfNoACL bool
 	// Settings has the configuration of one of them, without its sensitive keys.
 	Settings map[string]string
+	// ClientFacing is the part of it that a restore compares.
+	ClientFacing state.BrokerSettings
 }
 
 // Brokers describes the cluster by the configuration of its first broker.
@@ -195,6 +204,7 @@ func (c *Cluster) Brokers(ctx context.Context) (Brokers, error) {
 	}
 	brokers := Brokers{ClusterID: cluster.ID, Count: len(cluster.Nodes)}
 	var configs map[string]Config
+	sorting.SortFunc(cluster.Nodes, func(a, b client.Node) int { return cmp.Compare(a.ID, b.ID) })
 	// A broker that has just died is still listed, so the next one is asked soon.
 	for _, node := range cluster.Nodes {
 		id := strconv.Itoa(int(node.ID))
@@ -209,6 +219,7 @@ func (c *Cluster) Brokers(ctx context.Context) (Brokers, error) {
 		}
 		brokers.Described = true
 		brokers.Settings = configs[id].Effective
+		brokers.ClientFacing = configs[id].clientFacing()
 		brokers.Tiering = IsTrue(configs[id].Effective["remote.log.storage.system.enable"])
 		brokers.MayAllowIfNoACL = slices.Contains(configs[id].hidden, allowIfNoACLKey) || IsTrue(configs[id].Effective[allowIfNoACLKey])
 		for key := range configs[id].Effective {

@@ -14,6 +14,7 @@
 // # Files
 //
 //	cluster.go    the connection; topics, configurations and the kind of the brokers
+//	broker_settings.go  the settings of a broker that clients notice
 //	clients.go    a Cluster from the properties of its clients
 //	positions.go  the offsets and leader epochs of partitions
 //	leader_epochs.go  leader epochs that a Cluster remembers

@@ -23,24 +23,28 @@ func NewTopicConfigurer(ctx context.Context, cluster *inspect.Cluster) (c TopicC
 	return c, err
 }
 
-// Configs returns the keys that a topic gets in the target, and warnings about those that differ from the source's.
-func (c TopicConfigurer) Configs(saved state.Topic) (configs map[string]string, warnings []string) {
-	t := c.plan(saved)
-	return t.configs, t.Warnings
+// Configs returns the keys that a topic gets in the target, and warnings about the values that the target refuses.
+// The overrides are as Options.Configs. An error is the target's refusal if no configuration with them is valid.
+func (c TopicConfigurer) Configs(ctx context.Context, saved state.Topic, overrides map[string]string) (configs map[string]string, warnings []string, err error) {
+	t, err := c.plan(ctx, saved, overrides)
+	return t.configs, t.Warnings, err
 }
 
 // HeldTopic returns the request that creates a topic for imports.
-func (c TopicConfigurer) HeldTopic(saved state.Topic) client.NewTopic {
-	t := c.plan(saved)
-	return t.request(t.configs)
+func (c TopicConfigurer) HeldTopic(ctx context.Context, saved state.Topic, overrides map[string]string) (client.NewTopic, error) {
+	t, err := c.plan(ctx, saved, overrides)
+	return t.request(t.configs), err
 }
 
-func (c TopicConfigurer) plan(saved state.Topic) *Topic {
+func (c TopicConfigurer) plan(ctx context.Context, saved state.Topic, overrides map[string]string) (*Topic, error) {
 	t := &Topic{Name: saved.Name, Kind: saved.Kind, Partitions: int(saved.Partitions), Replicas: saved.Replicas, saved: saved, method: byImport, configs: map[string]string{}}
 	copySettings(t.configs, saved)
-	c.target.configure(t)
-	c.target.dropUnknownKeys(t)
-	return t
+	target := *c.target
+	target.options.Configs = overrides
+	target.configure(t)
+	target.dropUnknownKeys(t)
+	t.Warnings = nil // These are expected with another vendor, so only the plan of a promotion has them.
+	return t, target.configFilter.filter(ctx, t, overrides)
 }
 
 // copySettings copies the keys of a saved topic, except those that an earlier restore or a standby has set. They

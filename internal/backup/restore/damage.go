@@ -148,7 +148,7 @@ func (p *Plan) describeDamage(t *Topic) (texts []string) {
 		if slices.ContainsFunc(ranges, func(r lostRange) bool { return r.AbortsUnknown }) {
 			text += " If one was aborted there, its earlier records are restored as if it had committed."
 		}
-		switch policy := cmp.Or(t.configs["cleanup.policy"], p.defaults["cleanup.policy"]); {
+		switch policy := t.cleanupPolicy(p.defaults); {
 		case t.saved.Role == state.Schemas:
 			text += " Schemas that were registered there are missing, so their records cannot be decoded, and schemas that were deleted there are back."
 		case strings.Contains(policy, "compact"):

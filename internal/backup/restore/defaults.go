@@ -20,8 +20,10 @@ func isHostSpecific(key string) bool {
 	return slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(strings.ReplaceAll(key, ".dirty", ""), part) })
 }
 
-// planDefaults restores the dynamic defaults of the brokers, and names those that it leaves out.
+// planDefaults restores the dynamic defaults of the brokers, and names those that it leaves out, and the
+// other settings that differ.
 func (r *accessPlanner) planDefaults(ctx context.Context) error {
+	r.compareBrokers()
 	saved := r.point.Cluster
 	if len(saved.Withheld) > 0 {
 		r.Warn("Set these cluster defaults again, because a backup cannot hold their secret values: %s.", strings.Join(saved.Withheld, ", "))

@@ -94,6 +94,8 @@
 //	applications.go  warns about Streams applications and source connectors
 //	access.go        ACLs, quotas and the configurations of groups
 //	producer_ids.go  the lowest producer id of the target
+//	broker_settings.go  the settings in which the target's brokers differ
+//	refused_configs.go  the values of topics that the target refuses
 //	defaults.go      the dynamic defaults of the brokers
 //	execute.go       the order of the changes
 //	release.go       the last step

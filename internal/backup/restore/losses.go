@@ -81,7 +81,9 @@ func (r *review) describePoint(ctx context.Context) (err error) {
 	}
 	r.describeTransactions()
 	r.describeLostRanges()
-	if r.point.Cluster.MayRepeat && len(r.positions) > 0 && !r.options.SkipOffsets {
+	// A source that has stopped was compared with the point, and had the same offsets.
+	mayRepeat := r.point.Cluster.MayRepeat && !r.options.Rules.sourceHasStopped
+	if mayRepeat && len(r.positions) > 0 && !r.options.SkipOffsets {
 		r.note("The backup did not read the groups' offsets from %s, so exactly-once applications may repeat transactions.", kafka.ConsumerOffsetsTopic)
 	}
 	if slices.ContainsFunc(r.Topics, func(t *Topic) bool { return t.method == byProducer && t.pending() }) {

@@ -28,8 +28,9 @@ type resolution struct {
 	positions positionsByTopic
 	brokers   inspect.Brokers
 	// defaults is the configuration that a new topic of the target inherits.
-	defaults map[string]string
-	existing map[string]inspect.Topic
+	defaults     map[string]string
+	configFilter *configFilter
+	existing     map[string]inspect.Topic
 	// earlier has those of the existing topics that a restore has created.
 	earlier map[string]earlierRun
 	// segmentProgress is what earlier runs have written to the target's bucket, by topic.

@@ -77,6 +77,12 @@ func (r *resolution) readTopicDefaults(ctx context.Context) (err error) {
 	if err != nil {
 		return fmt.Errorf("the target does not accept a restored topic: %w", err)
 	}
+	r.configFilter = &configFilter{results: map[string]error{}, validate: func(ctx context.Context, configs map[string]string) error {
+		topic := probe
+		topic.Configs = configs
+		_, err := validate(ctx, r.options.Cluster, topic)
+		return err
+	}}
 	return nil
 }
 

@@ -135,6 +135,11 @@ func (p *Plan) planTopic(ctx context.Context, t *Topic) error {
 		p.planOffsets(t)
 	}
 	p.countLosses(t)
+	if _, held := p.options.Rules.held[t.Name]; held && t.Phase != progress.Done {
+		// Its configuration is that of TopicConfigurer, so the plan names the same differences.
+		p.dropUnknownKeys(t)
+		return t.reportRefusal(p.configFilter.filter(ctx, t, p.options.Configs))
+	}
 	if _, taken := p.existing[t.Name]; taken {
 		return nil
 	}
@@ -253,10 +258,18 @@ func (t *Topic) raiseEpoch(known kafka.LeaderEpoch) {
 	t.epoch = max(t.epoch, kafka.LeaderEpoch(min(above, int64(kafka.MaxRestoreLeaderEpoch)+1)))
 }
 
+// cleanupPolicy returns that of the restored topic. An empty one is a value of its own, which deletes nothing.
+func (t *Topic) cleanupPolicy(defaults map[string]string) string {
+	if policy, set := t.configs["cleanup.policy"]; set {
+		return policy
+	}
+	return defaults["cleanup.policy"]
+}
+
 // retention returns retention.ms or retention.bytes of the restored topic, or -1 if it deletes nothing.
 func (p *Plan) retention(t *Topic, key string) int64 {
 	limit, err := strconv.ParseInt(strings.TrimSpace(cmp.Or(t.configs[key], p.defaults[key])), 10, 64)
-	if err != nil || !strings.Contains(cmp.Or(t.configs["cleanup.policy"], p.defaults["cleanup.policy"]), "delete") {
+	if err != nil || !strings.Contains(t.cleanupPolicy(p.defaults), "delete") {
 		return -1
 	}
 	return max(limit, -1)
@@ -317,6 +330,14 @@ func (p *Plan) checkCreation(ctx context.Context, t *Topic) error {
 	if errors.Is(err, kerr.InvalidConfig) && p.dropUnknownKeys(t) {
 		_, err = validate(ctx, p.options.Cluster, t.request(t.configs))
 	}
+	if isRefusedValue(err) && p.configFilter.filter(ctx, t, p.options.Configs) == nil {
+		_, err = validate(ctx, p.options.Cluster, t.request(t.configs))
+	}
+	return t.reportRefusal(err)
+}
+
+// reportRefusal makes a problem of the target's refusal, and returns any other error.
+func (t *Topic) reportRefusal(err error) error {
 	if isRefusal(err) {
 		t.Problem("The target refuses topic %s: %v", t.Name, err)
 		return nil

@@ -100,9 +100,7 @@ func (r *round) followACLs(ctx context.Context) error {
 		return fmt.Errorf("list its ACLs: %w", err)
 	}
 	plan := r.aclScope().plan(r.point.Access, present)
-	if !r.grantsOnlySelected { // The restore that follows has the same warnings.
-		r.warnings = append(r.warnings, plan.warnings...)
-	}
+	r.warnings = append(r.warnings, plan.warnings...)
 	saveAs := func(value any) func(context.Context, []client.ACL) error {
 		return func(ctx context.Context, acls []client.ACL) error {
 			return hideRefusal(r.save(ctx, aclRecords(kindACL, acls, value)...))

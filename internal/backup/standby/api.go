@@ -27,6 +27,8 @@ type Options struct {
 	DeletedRetention time.Duration
 	// Replicas, unless zero, replaces the replication factor of each topic.
 	Replicas int
+	// Configs replace the settings of each topic.
+	Configs map[string]string
 	// SkipACLs leaves the standby's ACLs alone.
 	SkipACLs bool
 	// ReadWithoutACLs lets clients read topics that no ACL protects on the standby, although the source has an authorizer.

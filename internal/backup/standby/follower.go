@@ -224,7 +224,7 @@ func (f *Follower) applyNewest(ctx context.Context, s *session) error {
 		status.SourceID = point.Cluster.ID
 	})
 	standby := savedStandby{Version: stateVersion, Backup: f.backup.ID(), Cluster: point.Cluster.ID, Point: point.Number,
-		CompleteUpTo: s.saved.standby.CompleteUpTo, Replicas: f.options.Replicas, SkipACLs: f.options.SkipACLs}
+		CompleteUpTo: s.saved.standby.CompleteUpTo, Replicas: f.options.Replicas, Configs: f.options.Configs, SkipACLs: f.options.SkipACLs}
 	if err := s.saveStandby(ctx, standby); err != nil {
 		return err
 	}
@@ -244,7 +244,7 @@ func (f *Follower) applyNewest(ctx context.Context, s *session) error {
 }
 
 func (s *session) saveStandby(ctx context.Context, standby savedStandby) error {
-	if standby == s.saved.standby {
+	if standby.equal(s.saved.standby) {
 		return nil
 	}
 	return s.save(ctx, change{kind: kindStandby, subject: "", value: standby})
@@ -258,6 +258,7 @@ func (f *Follower) scopeIn(saved *savedState) scope {
 		skipACLs:         f.options.SkipACLs,
 		readsWithoutACLs: f.options.ReadWithoutACLs,
 		replicas:         f.options.Replicas,
+		configs:          f.options.Configs,
 		deletedRetention: f.options.DeletedRetention,
 	}
 }

@@ -47,6 +47,8 @@ type PromotionOptions struct {
 	SkipACLs     bool
 	SkipOffsets  bool
 	AllowGaps    bool
+	// Configs replace the settings of each promoted topic. They are added to the follower's.
+	Configs map[string]string
 	// Progress gets the current step, and Waiting all that a planned promotion waits for, whenever that changes.
 	Progress func(format string, args ...any)
 	Waiting  func(reasons []string)
@@ -113,7 +115,8 @@ type savedPromotion struct {
 	// WithoutBackup is set once it has used the saved point.
 	WithoutBackup bool `json:"withoutBackup,omitempty"`
 	// HasEnds is set if the ends of its partitions are saved.
-	HasEnds bool `json:"hasEnds,omitempty"`
+	HasEnds bool              `json:"hasEnds,omitempty"`
+	Configs map[string]string `json:"topicConfigs,omitempty"`
 	// Finished is when the last topic was released. Losses has the first maxSavedLosses of the result.
 	Finished time.Time `json:"finished,omitzero"`
 	Losses   []string  `json:"losses,omitempty"`
@@ -287,7 +290,7 @@ func (p *promotion) hasReleasedAny() bool {
 
 // chooseParts begins a promotion from the newest point.
 func (p *promotion) chooseParts() error {
-	p.record = savedPromotion{Selection: p.Selection, Planned: p.Source != nil, OffsetMargin: p.OffsetMargin}
+	p.record = savedPromotion{Selection: p.Selection, Configs: mergeConfigs(p.saved.standby.Configs, p.Configs), Planned: p.Source != nil, OffsetMargin: p.OffsetMargin}
 	for _, name := range p.Topics {
 		if p.isReleased(name) {
 			return fmt.Errorf("topic %s has been promoted already", name)

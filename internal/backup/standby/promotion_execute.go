@@ -129,7 +129,8 @@ func (e *execution) prepare(ctx context.Context) (*Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	report.Warnings = append(report.Warnings, e.warnings...)
+	// The restores have some of these warnings too.
+	report.Warnings = append(report.Warnings, slices.DeleteFunc(e.warnings, func(text string) bool { return slices.Contains(report.Warnings, text) })...)
 	if len(report.Problems) > 0 {
 		return report, errProblems
 	}
@@ -191,7 +192,7 @@ func (e *execution) applyPartsOnce(ctx context.Context) error {
 			return err
 		}
 		e.Progress("bringing the standby to restore point %d", point.Number)
-		within := scope{selects: part.selects, followsAccess: e.followsAccess(), skipACLs: e.skipsACLs(), replicas: e.replicas(), rules: promotionRules()}
+		within := scope{selects: part.selects, followsAccess: e.followsAccess(), skipACLs: e.skipsACLs(), replicas: e.replicas(), configs: e.record.Configs, rules: promotionRules()}
 		loaded := 0
 		e.session.imported = func(bytes int) {
 			loaded += bytes

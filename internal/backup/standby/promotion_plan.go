@@ -132,6 +132,9 @@ func (p *promotion) plan(ctx context.Context) (*Report, error) {
 	if p.continues {
 		report.note("This continues an interrupted promotion, with its restore point and its offset margin.")
 	}
+	if !maps.Equal(mergeConfigs(p.record.Configs, p.Configs), p.record.Configs) {
+		report.problem("This promotion has begun with other settings for its topics. Omit --config, and change them afterwards with barnabas configs --alter.")
+	}
 	for _, part := range p.record.Parts {
 		point, err := p.pointOf(ctx, part)
 		if p.continues && errors.Is(err, journal.ErrNoPoint) {
@@ -190,6 +193,7 @@ func (p *promotion) restoreOptions(of part, point state.Point) restore.Options {
 	return restore.Options{
 		Cluster: p.Cluster, Source: p.Backup, Points: points, Generation: of.Point, Topics: of.Topics, Exclude: of.Exclude,
 		AllowGaps: p.AllowGaps, SkipACLs: p.skipsACLs(), SkipOffsets: p.SkipOffsets, OffsetMargin: p.record.OffsetMargin, Replicas: p.replicas(),
+		Configs:     p.record.Configs,
 		Rules:       p.describeStandby(of, point).Rules(),
 		Parallelism: groupsAtATime, Progress: p.Progress,
 	}

@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"reflect"
 	"strings"
 	"time"
 
@@ -30,6 +32,7 @@ import (
 //
 //   - standby/"" has a savedStandby. Its version is 1, and applies to all records. completeUpTo is when the newest
 //     point began that is a cut, and that was applied without a failure.
+//     topicConfigs has the settings that replace those of each topic, here and in a promotion.
 //   - topic/"NAME" has a savedTopic, which does not apply to a topic with another id. An extent says which copy of
 //     the backup has the offsets that begin at "from".
 //   - acl/ACL has false before a writer creates this ACL on the standby, and true once it exists. A writer may
@@ -91,8 +94,16 @@ type savedStandby struct {
 	Point        int64     `json:"point"`
 	CompleteUpTo time.Time `json:"completeUpTo,omitzero"`
 	// These are the follower's options, which a promotion takes over.
-	Replicas int  `json:"replicationFactor,omitempty"`
-	SkipACLs bool `json:"skipAcls,omitempty"`
+	Replicas int               `json:"replicationFactor,omitempty"`
+	SkipACLs bool              `json:"skipAcls,omitempty"`
+	Configs  map[string]string `json:"topicConfigs,omitempty"`
+}
+
+// equal compares what would be stored.
+func (s savedStandby) equal(other savedStandby) bool {
+	hasSameConfigs := maps.Equal(s.Configs, other.Configs)
+	s.Configs = other.Configs
+	return hasSameConfigs && reflect.DeepEqual(s, other)
 }
 
 // savedTopic describes the topic of the standby that has the id ID.

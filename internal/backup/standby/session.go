@@ -124,6 +124,8 @@ type scope struct {
 	replicas      int
 	// readsWithoutACLs is Options.ReadWithoutACLs.
 	readsWithoutACLs bool
+	// configs replace the settings of each topic.
+	configs map[string]string
 	// deletedRetention is that of Options.
 	deletedRetention time.Duration
 	rules

@@ -138,7 +138,10 @@ func (r *round) addTopic(ctx context.Context, id state.ID) error {
 		return r.cluster.Admin.CreatePartitions(ctx, client.NewPartitions{Topic: saved.Name, Total: saved.Partitions})
 	}
 	saved.Replicas = cmp.Or(r.replicas, saved.Replicas)
-	request := r.configurer.HeldTopic(saved)
+	request, err := r.configurer.HeldTopic(ctx, saved, r.configs)
+	if err != nil {
+		return err
+	}
 	request.Configs[kafka.RestoreFollowsKey] = id.String()
 	return r.cluster.Admin.CreateTopics(ctx, request)
 }
@@ -169,7 +172,15 @@ func (r *round) configureTopics(ctx context.Context) error {
 		if saved.Kind != state.Copied {
 			r.warn("Topic %s is followed without its records, because the backup does not copy them: %s.", t.Name, saved.Reason)
 		}
-		wanted, _ := r.configurer.Configs(saved) // The plan of a promotion has these warnings.
+		wanted, warnings, err := r.configurer.Configs(ctx, saved, r.configs)
+		if isRefusal(err) {
+			r.warn("Topic %s keeps its earlier configuration, because the standby refuses an override: %v", t.Name, err)
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		r.warnings = append(r.warnings, warnings...)
 		changes := configChanges(t.configs, wanted)
 		if len(changes) == 0 {
 			continue
@@ -224,4 +235,15 @@ func (r *round) confirmFollowed(ctx context.Context, topics ...*topic) error {
 		}
 	}
 	return r.stillWriter()
+}
+
+// mergeConfigs returns the overrides of a follower with those of a promotion, or nil if there are none.
+func mergeConfigs(ofFollower, ofPromotion map[string]string) map[string]string {
+	if len(ofPromotion) == 0 {
+		return ofFollower
+	}
+	merged := map[string]string{}
+	maps.Copy(merged, ofFollower)
+	maps.Copy(merged, ofPromotion)
+	return merged
 }

@@ -6,9 +6,9 @@ import (
 	"strconv"
 )
 
-// foreverMs stands for "never" in a duration that Apache Kafka cannot turn off. It is 292 years. The largest value would
+// ForeverMs stands for "never" in a duration that Apache Kafka cannot turn off. It is 292 years. The largest value would
 // overflow when a broker adds it to the current time, and the deadline would then be in the past.
-const foreverMs = "9223372036854"
+const ForeverMs = "9223372036854"
 
 // minSegmentBytes is the least segment.bytes since Apache Kafka 4.0.
 const minSegmentBytes = 1 << 20
@@ -23,7 +23,7 @@ func TranslateConfig(key, value string) string {
 	}
 	switch {
 	case (key == "delete.retention.ms" || key == "segment.ms") && number < 0:
-		return foreverMs
+		return ForeverMs
 	case key == "retention.ms" && number < -1:
 		return "-1"
 	case key == "cleanup.policy" && value == "none":

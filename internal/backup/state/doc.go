@@ -21,6 +21,7 @@
 //
 //	state.go        a restore point and its tables
 //	groups.go       the records that a group without an offset cannot have missed
+//	brokers.go      the settings of the brokers that clients notice
 //	dialect.go      translates the vendors' values of topic settings
 //	partition.go    a partition
 //	transaction.go  the part of a transaction in one partition

@@ -106,6 +106,8 @@ type Cluster struct {
 	// Defaults are the dynamic defaults of all brokers. Withheld names those that are secret.
 	Defaults map[string]string `json:"defaults,omitempty"`
 	Withheld []string          `json:"withheld,omitempty"`
+	// Brokers has the settings of the broker with the lowest id.
+	Brokers BrokerSettings `json:"brokers,omitzero"`
 	// MayRepeat is set if the groups' offsets were read with OffsetFetch, and not from __consumer_offsets. They may
 	// then be older than the transactions, so an exactly-once application may repeat records after a restore.
 	MayRepeat bool `json:"mayRepeat,omitempty"`

@@ -10,6 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"barnabas/internal/backup/restore"
 	"barnabas/internal/backup/standby"
 	"barnabas/internal/backup/status"
 	"barnabas/internal/httpd"
@@ -67,7 +68,11 @@ func readStandbyConfig(properties map[string]string, log *slog.Logger) (connecti
 		Replicas:         int(s.Int("replication.factor", 0, 0, math.MaxInt16)),
 		SkipACLs:         s.Bool("skip.acls", false),
 		ReadWithoutACLs:  s.Bool("read.without.acls", false),
+		Configs:          s.Prefixed("topic.config."),
 		Log:              log,
+	}
+	if err := restore.CheckConfigs(options.Configs); err != nil {
+		s.Fail(fmt.Errorf("topic.config.* %w", err))
 	}
 	return c, options, s.Finish(log)
 }

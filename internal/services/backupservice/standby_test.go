@@ -94,9 +94,10 @@ func TestTheStandbysMistakesAreNamed(t *testing.T) {
 		store:                               "bootstrap.servers is required",
 		brokers:                             "store is required",
 		brokers + " store=file://" + absent: absent,
-		brokers + store + " replication.factor=-1":          "replication.factor",
-		brokers + store + " deleted.topics.retention.ms=-1": "deleted.topics.retention.ms",
-		brokers + store + " security.protocol=SSL":          "client.security.protocol",
+		brokers + store + " replication.factor=-1":                   "replication.factor",
+		brokers + store + " deleted.topics.retention.ms=-1":          "deleted.topics.retention.ms",
+		brokers + store + " topic.config.barnabas.restore.follows=x": "topic.config.* cannot set barnabas.restore.follows",
+		brokers + store + " security.protocol=SSL":                   "client.security.protocol",
 	} {
 		if _, err := tryCommand(t, RunStandby, nil, strings.Fields(lines)...); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", lines, err, want)

@@ -40,6 +40,7 @@ func promoteCommand() command {
 			{Name: "exclude", Argument: options.Required, Many: true, Value: "topic", Help: "Do not promote these topics, separated by commas. May be repeated."},
 			{Name: "offset-margin", Argument: options.Required, Value: "auto or offsets", Help: "Without --source: how many offsets each partition leaves unused, as in a restore. The default is auto, and 0 turns it off."},
 			{Name: "replication-factor", Argument: options.Required, Value: "replicas", Help: "The replication factor of the topics that the standby does not have yet. The default is that of barnabas standby."},
+			{Name: "config", Argument: options.Required, Many: true, Value: "name=value", Help: "A configuration for every promoted topic, besides the topic.config.* of barnabas standby. May be repeated."},
 			{Name: "allow-gaps", Help: "Promote a partition although objects of the backup that it still needs are missing or damaged. Each lost range is a LOSS."},
 			{Name: "skip-acls", Help: "Change no ACLs, although clients may then read what they could not before."},
 			{Name: "skip-offsets", Help: "Restore no committed offsets and no start offsets of share groups."},
@@ -56,14 +57,15 @@ func preparePromote(set *options.Set) (func(*session) (int, error), error) {
 		SkipACLs: set.Has("skip-acls"), SkipOffsets: set.Has("skip-offsets"), AllowGaps: set.Has("allow-gaps"),
 	}
 	sourceErr := readSourceOptions(set, &o)
-	var marginErr, replicasErr, timeoutErr error
+	var marginErr, replicasErr, configsErr, timeoutErr error
 	o.OffsetMargin, marginErr = marginOf(set)
 	o.Replicas, replicasErr = replicasOf(set)
+	o.Configs, configsErr = configsOf(set)
 	o.Timeout, timeoutErr = time.ParseDuration(set.Get("timeout"))
 	if timeoutErr != nil || o.Timeout < 0 {
 		timeoutErr = errors.New("--timeout must be a duration, such as 90s or 10m")
 	}
-	err := errors.Join(checkPromotionStore(set), checkKindOfPromotion(set), tool.Excludes(set, "topic", "exclude"), marginErr, replicasErr, timeoutErr, sourceErr)
+	err := errors.Join(checkPromotionStore(set), checkKindOfPromotion(set), tool.Excludes(set, "topic", "exclude"), marginErr, replicasErr, configsErr, timeoutErr, sourceErr)
 	return func(s *session) (int, error) {
 		exit, err := runPromote(s, set, o)
 		return exit, offerStandbyAlone(s, set, o, err)

@@ -156,18 +156,18 @@ func readNames(set *options.Set, o *restore.Options) error {
 			return err
 		}
 	}
-	o.Configs = map[string]string{}
-	for _, pair := range set.All("config") {
-		name, value, ok := strings.Cut(pair, "=")
-		if !ok || name == "" {
-			return errors.New("--config must have the form name=value")
-		}
-		if name == "remote.storage.enable" || name == kafka.RestoreTopicIDKey || name == kafka.RestoreLeaderEpochKey || name == kafka.RestoreInProgressKey || name == kafka.RestoreFollowsKey || name == kafka.RestoreReadableKey {
-			return fmt.Errorf("--config cannot set %s", name)
-		}
-		o.Configs[name] = value
+	var err error
+	o.Configs, err = configsOf(set)
+	return err
+}
+
+// configsOf returns the settings that replace those of the source's topics.
+func configsOf(set *options.Set) (map[string]string, error) {
+	configs, err := restore.ParseConfigs(set.All("config"))
+	if err != nil {
+		return nil, fmt.Errorf("--config %w", err)
 	}
-	return nil
+	return configs, nil
 }
 
 func printPlan(s *session, p *restore.Plan) {
