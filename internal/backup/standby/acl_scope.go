@@ -15,6 +15,7 @@ import (
 // its own, such as those of a registry, and those that were promoted earlier. These rules keep invariant 10:
 //
 //   - An ALLOW whose prefix or wildcard covers such a topic is created only as literal ACLs of the selected topics.
+//     Until the first promotion, that also replaces one which was created before a service's topic appeared.
 //   - A DENY that covers such a topic leaves a literal DENY on it when it is deleted.
 //   - After the first promotion, an ACL that a writer has created and an operator has deleted is not created again.
 //   - After the first promotion, a follower changes only the ACLs of followed topics, because the standby has
@@ -26,6 +27,9 @@ type aclScope struct {
 	// selected are the topics that get the source's grants, and others the remaining ones, without the internal
 	// topics of Kafka and of the standby. Both are in order.
 	selected, others []string
+	// ownServices are those of the others in which a registry or Connect of the standby keeps its state. It is empty
+	// after the first promotion.
+	ownServices []string
 	// onlySelected leaves alone each ACL that is not about selected topics alone.
 	onlySelected bool
 }
@@ -66,6 +70,9 @@ func newACLScope(saved *savedState, topics map[string]*topic, selected map[strin
 	s.others = slices.DeleteFunc(s.others, func(name string) bool { return selected[name] || isInternalTopic(name) })
 	sorting.Sort(s.others)
 	s.others = slices.Compact(s.others)
+	if len(saved.promotions) == 0 {
+		s.ownServices = slices.DeleteFunc(slices.Clone(s.others), func(name string) bool { return topics[name].followed || !isServiceTopic(name) })
+	}
 	return s
 }
 
@@ -135,6 +142,12 @@ type aclPlan struct {
 func (s aclScope) plan(point state.Access, present []client.ACL) (p aclPlan) {
 	exists := setOfACLs(present)
 	missing, revoked := s.saved.aclChanges(point, present)
+	for _, inPoint := range point.ACLs {
+		if acl := client.ACL(inPoint); exists[acl] && s.opensService(acl) {
+			missing = append(missing, acl)
+			revoked = append(revoked, acl)
+		}
+	}
 	allowed, warnings := s.confine(missing)
 	p.warnings = warnings
 	wanted := map[client.ACL]bool{}
@@ -150,7 +163,7 @@ func (s aclScope) plan(point state.Access, present []client.ACL) (p aclPlan) {
 		case acl.Permission == "DENY" && (!wanted[acl] || !s.mayChange(acl)):
 			p.unapplied = append(p.unapplied, acl)
 		case acl.Permission == "ALLOW" && !wanted[acl]:
-			for _, literal := range literals(acl, covered(acl, s.selected)) {
+			for _, literal := range literals(acl, slices.Concat(covered(acl, s.selected), covered(acl, s.others))) {
 				isCopy[literal] = true
 			}
 		}
@@ -169,6 +182,12 @@ func (s aclScope) plan(point state.Access, present []client.ACL) (p aclPlan) {
 	return p
 }
 
+// opensService reports whether a writer has created a pattern that allows access to the topic of a service.
+func (s aclScope) opensService(acl client.ACL) bool {
+	_, isOfWriter := s.saved.acls[state.ACL(acl)]
+	return isOfWriter && acl.Permission == "ALLOW" && !namesOneTopic(acl) && len(covered(acl, s.ownServices)) > 0
+}
+
 func (s aclScope) mayChange(acl client.ACL) bool {
 	return !s.onlySelected || (len(covered(acl, s.selected)) > 0 && len(covered(acl, s.others)) == 0)
 }
@@ -176,12 +195,10 @@ func (s aclScope) mayChange(acl client.ACL) bool {
 // revoke deletes an ACL that the standby has, without opening any other topic.
 func (p *aclPlan) revoke(s aclScope, acl client.ACL) {
 	others := covered(acl, s.others)
-	// Such an ACL can be the copy of a pattern, which the follower still wants.
-	isOfAnotherTopic := namesOneTopic(acl) && len(others) > 0
-	if isOfAnotherTopic && (acl.Permission == "DENY" || len(s.saved.promotions) > 0) {
-		return
-	}
 	if acl.Permission == "DENY" {
+		if namesOneTopic(acl) && len(others) > 0 {
+			return
+		}
 		p.missing = append(p.missing, literals(acl, others)...)
 	}
 	p.revoked = append(p.revoked, acl)

@@ -40,6 +40,7 @@ func accessWith(acls string) state.Access {
 func TestTheSourcesACLsOpenOnlySelectedTopics(t *testing.T) {
 	for name, c := range map[string]struct {
 		source, present, created, begun string
+		isService                       bool
 		hasClients, onlySelected        bool
 		missing, revoked, unapplied     string
 	}{
@@ -49,12 +50,16 @@ func TestTheSourcesACLsOpenOnlySelectedTopics(t *testing.T) {
 		"the copy of a pattern stays":        {source: "+in*", present: "+index", created: "+index"},
 		"the copy goes with its pattern":     {present: "+index", created: "+index", revoked: "+index"},
 		"a pattern that the standby has":     {source: "+in*", present: "+in*"},
+		"an earlier pattern on a service":    {source: "+in*", present: "+in*", created: "+in*", isService: true, missing: "+index", revoked: "+in*"},
+		"an earlier one on another topic":    {source: "+in*", present: "+in*", created: "+in*"},
+		"the operator's on a service":        {source: "+in*", present: "+in*", isService: true},
+		"an earlier denial or literal":       {source: "-in* +inv", present: "-in* +inv", created: "-in* +inv", isService: true},
 		"a literal ACL of another topic":     {source: "+inv"},
 		"denials":                            {source: "-in* -inv", missing: "-in* -inv"},
 		"a revoked denial":                   {present: "-in*", created: "-in*", missing: "-inv", revoked: "-in*"},
 		"its copy stays":                     {present: "-inv", created: "-inv"},
 		"a revoked grant on another topic":   {present: "+inv", created: "+inv", revoked: "+inv"},
-		"that may be a copy with clients":    {present: "+inv", created: "+inv", hasClients: true},
+		"a copy on another topic":            {source: "+in*", present: "+inv +index", created: "+inv +index"},
 		"a revoked pattern with clients":     {present: "+in*", created: "+in*", hasClients: true, revoked: "+in*"},
 		"deleted before any promotion":       {source: "+ord*", created: "+ord*", missing: "+ord*"},
 		"deleted by an operator":             {source: "+in* +group -orders", created: "+in* +group -orders", hasClients: true, unapplied: "-orders"},
@@ -65,6 +70,9 @@ func TestTheSourcesACLsOpenOnlySelectedTopics(t *testing.T) {
 		"a revoked ACL that is gone already": {created: "+in*", onlySelected: true, revoked: "+in*"},
 	} {
 		scope := aclScope{saved: newSavedState(), selected: []string{"index", "orders"}, others: []string{"inv"}, onlySelected: c.onlySelected}
+		if c.isService {
+			scope.ownServices = scope.others
+		}
 		if c.hasClients {
 			scope.saved.promotions[0] = savedPromotion{}
 		}
@@ -138,4 +146,22 @@ func TestAFollowerBeginsOnlyBesideTheRecordsOfServices(t *testing.T) {
 	p.wantACLs(parseACLs("+t")...)
 	must(Promote(t.Context(), p.promotionOptions(Selection{})))
 	p.wantACLs(parseACLs("+t")...)
+}
+
+func TestARegistryThatStartsAfterTheFollowerIsNotOpenedByAWildcard(t *testing.T) {
+	t.Parallel()
+	p := startPair(t, withAuthorizer()...)
+	p.source.CreateTopic("orders", 1)
+	p.source.CreateTopic("connect-configs", 1)
+	p.source.Other.Access = accessWith("+* +connect*")
+	p.backUp()
+	p.followWithStatus()
+	p.wantACLs(parseACLs("+* +connect*")...)
+	check(t, p.options.Cluster.Admin.CreateTopics(t.Context(), client.NewTopic{Name: "_schemas", Partitions: 1}))
+	p.awaitBroker()
+	p.followWithStatus()
+	p.wantACLs(parseACLs("+orders +connect-configs +connect*")...)
+	// A followed topic of a service is the source's, so its prefix stays.
+	must(Promote(t.Context(), p.promotionOptions(Selection{Topics: []string{"orders"}})))
+	p.wantACLs(parseACLs("+orders +connect-configs +connect*")...)
 }

@@ -19,8 +19,7 @@ func refuseClusterInUse(ctx context.Context, cluster *inspect.Cluster) error {
 		return err
 	}
 	for _, name := range sorting.Keys(topics) {
-		isOfService := adminops.ServiceState(kmsg.MetadataResponseTopic{Topic: &name}) != ""
-		if topics[name].followed || isOfService {
+		if topics[name].followed || isServiceTopic(name) {
 			continue
 		}
 		ranges, err := cluster.Ranges(ctx, topics[name].Topic)
@@ -35,4 +34,9 @@ func refuseClusterInUse(ctx context.Context, cluster *inspect.Cluster) error {
 		}
 	}
 	return nil
+}
+
+// isServiceTopic reports whether a name is one that Kafka's coordinators, a registry or Connect use.
+func isServiceTopic(name string) bool {
+	return adminops.ServiceState(kmsg.MetadataResponseTopic{Topic: &name}) != ""
 }
