@@ -113,7 +113,7 @@ func otherCommands() []command {
 		{"Consumer groups", "streams-application-reset", "kafka-streams-application-reset", "reset a Streams application's offsets and delete its internal topics", waits("streams-application-reset", groups.StreamsReset)},
 		{"Transactions", "transactions", "kafka-transactions", "list, describe and abort transactions; find hanging ones", waits("transactions", transactions.Transactions)},
 		{"Cluster", "doctor", "", "check a cluster and its addresses, and say what to do", waits("doctor", checkup.Doctor(node.Rules{}))},
-		{"Cluster", "cluster", "kafka-cluster", "rebalance; drain BROKER; restore; promote; lost-records; restore-points; verify-backup; verify-remote; list and unregister nodes", clusterCommand},
+		{"Cluster", "cluster", "kafka-cluster", "rebalance; drain BROKER; restore; promote; lost-records; restore-points; verify-backup; verify-standby; verify-remote; list and unregister nodes", clusterCommand},
 		{"Cluster", "broker-api-versions", "kafka-broker-api-versions", "list the API versions that each broker supports", waits("broker-api-versions", cluster.BrokerAPIVersions)},
 		{"Cluster", "features", "kafka-features", "describe and change feature levels", waits("features", features.Features)},
 		{"Cluster", "metadata-quorum", "kafka-metadata-quorum", "describe the controller quorum; add and remove controllers", waits("metadata-quorum", quorum.MetadataQuorum)},

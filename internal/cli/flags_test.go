@@ -60,7 +60,7 @@ func TestFlagsAreApaches(t *testing.T) {
 		}
 		compare(c.Name, c)
 		for _, sub := range c.Commands {
-			if slices.Contains([]string{"why", "rebalance", "drain", "recover-quorum", "set-aside", "put-back", "rejoin", "restore", "promote", "lost-records", "restore-points", "verify-backup", "verify-remote"}, sub.Name) {
+			if slices.Contains([]string{"why", "rebalance", "drain", "recover-quorum", "set-aside", "put-back", "rejoin", "restore", "promote", "lost-records", "restore-points", "verify-backup", "verify-standby", "verify-remote"}, sub.Name) {
 				continue // a command that Apache's tools do not have
 			}
 			compare(c.Name+" "+sub.Name, sub)

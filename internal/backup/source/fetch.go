@@ -43,15 +43,16 @@ type Take func(index int, piece Piece) (more bool, err error)
 
 // fetch is the state of one Fetch. A task's elements belong to whoever has the task.
 type fetch struct {
-	ranges []Range
-	pieces []Piece
-	take   Take
+	ranges  []Range
+	pieces  []Piece
+	take    Take
+	replica int32
 }
 
 // Fetch reads ranges that are not empty with read_uncommitted, for about the timeout. It returns
 // for each range why it was not read to its end, or nil.
 func (s *Source) Fetch(ctx context.Context, ranges []Range, timeout time.Duration, take Take) ([]error, error) {
-	f := &fetch{ranges: slices.Clone(ranges), pieces: make([]Piece, len(ranges)), take: take}
+	f := &fetch{ranges: slices.Clone(ranges), pieces: make([]Piece, len(ranges)), take: take, replica: s.replica}
 	tasks := make([]*task, len(ranges))
 	for i, r := range ranges {
 		tasks[i] = &task{index: i, id: r.Partition, epoch: r.LeaderEpoch, pinned: true}
@@ -68,7 +69,8 @@ func (s *Source) Fetch(ctx context.Context, ranges []Range, timeout time.Duratio
 
 func (f *fetch) request(tasks []*task) *kmsg.FetchRequest {
 	request := kmsg.NewPtrFetchRequest()
-	request.ReplicaID = -1
+	request.ReplicaID = f.replica
+	request.ReplicaState.ID = f.replica
 	request.MaxWaitMillis = int32(fetchWait.Milliseconds())
 	request.MinBytes = 1
 	request.MaxBytes = responseBytes

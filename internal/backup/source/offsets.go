@@ -40,7 +40,9 @@ func (s *Source) Offsets(ctx context.Context, queries []Query, timeout time.Dura
 		tasks[i] = &task{index: i, id: q.Partition}
 	}
 	send := func(ctx context.Context, broker kmsg.Requestor, tasks []*task) error {
-		response, err := listOffsetsRequest(tasks, queries).RequestWith(ctx, broker)
+		request := listOffsetsRequest(tasks, queries)
+		request.ReplicaID = s.replica
+		response, err := request.RequestWith(ctx, broker)
 		if err != nil {
 			return err
 		}

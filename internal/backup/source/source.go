@@ -27,6 +27,8 @@ var (
 // Source reads one cluster.
 type Source struct {
 	cluster *inspect.Cluster
+	// replica is the replica id of its Fetch and ListOffsets requests.
+	replica int32
 	// topics has the leaders of the topics of the last listing.
 	topics map[state.ID]*routes
 	// failing has the partitions for which a kind of request was still failing at the end of a call. Later calls try
@@ -56,7 +58,18 @@ type failure struct {
 
 // New returns a Source that shares the connections of a cluster.
 func New(cluster *inspect.Cluster) *Source {
-	return &Source{cluster: cluster, failing: map[failure]bool{}}
+	return &Source{cluster: cluster, replica: int32(kafka.NoBroker), failing: map[failure]bool{}}
+}
+
+// debugReplica is the replica id of Apache Kafka's tools that compare replicas.
+const debugReplica = -2
+
+// NewForHeldTopics returns a Source that also reads the topics of a standby that are closed to consumers. It needs no
+// other permissions. Its latest offsets are the log ends, and not the high watermarks.
+func NewForHeldTopics(cluster *inspect.Cluster) *Source {
+	s := New(cluster)
+	s.replica = debugReplica
+	return s
 }
 
 // Listing is the topics of a cluster, by name.

@@ -74,6 +74,7 @@
 //	promotion_plan.go     what a promotion tells its user, and the restores that it runs
 //	promotion_execute.go  the order of its changes
 //	promotion_alone.go    a promotion from the saved point, without the backup
+//	follower_state.go     what a comparison must know of the follower
 //	promoted_ends.go      saves and reads where the promoted partitions end
 //	source_watch.go       looks for the records that the source takes after a promotion
 //	source.go       reads the source for a planned promotion

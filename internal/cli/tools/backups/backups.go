@@ -46,7 +46,7 @@ type command struct {
 }
 
 func commands() []command {
-	return []command{restoreCommand(), promoteCommand(), lostRecordsCommand(), pointsCommand(), verifyBackupCommand(), verifyCommand()}
+	return []command{restoreCommand(), promoteCommand(), lostRecordsCommand(), pointsCommand(), verifyBackupCommand(), verifyStandbyCommand(), verifyCommand()}
 }
 
 // Commands returns the names of the subcommands of cluster that Run serves.

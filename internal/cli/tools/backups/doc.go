@@ -13,7 +13,8 @@
 //	promote_source.go its options for the source, and its questions
 //	points.go         cluster restore-points
 //	verify_backup.go  cluster verify-backup
-//	freshness.go      its --max-age
+//	verify_standby.go cluster verify-standby
+//	freshness.go      the --max-age of verify-backup
 //	lost.go           the ranges that were never copied, which both commands list
 //	damage.go         what verify-backup and restore print about damaged objects
 //	verify.go         cluster verify-remote

@@ -40,7 +40,8 @@ func (s *site) call(line string, exit int, texts ...string) string {
 // promoteAsLost promotes a standby as after a disaster, although its source runs.
 func (s *site) promoteAsLost(from *site, more string, texts ...string) string {
 	s.t.Helper()
-	return s.promote(from, "--source-lost --execute "+more, 0, texts...)
+	id := must(s.Admin.DescribeCluster(s.t.Context())).ID
+	return s.promote(from, "--source-lost --execute --confirm-cluster "+id+" "+more, 0, texts...)
 }
 
 // saveLost runs lost-records into a new directory, and returns the partition, offset and key of each line by file.

@@ -75,6 +75,7 @@ commands:
   lost-records          save what only the old cluster has after a promotion
   restore-points        list the restore points of a backup
   verify-backup         check a backup without restoring it
+  verify-standby        compare a standby with its backup
   verify-remote         compare the remote segments with the store
 `
 )
