@@ -144,6 +144,7 @@ func Run(ctx context.Context, o Options) (report *Report, err error) {
 			report.Incomplete = append(report.Incomplete, f.text)
 		}
 	}
+	sorting.Sort(report.Notes)
 	sorting.Sort(report.Differences)
 	sorting.Sort(report.Incomplete)
 	return report, nil
@@ -161,7 +162,7 @@ func (c *comparison) attempt(ctx context.Context, earlier findings) (*Report, fi
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := present.describe(point, report); err != nil {
+	if err := present.describe(ctx, point, report); err != nil {
 		return nil, nil, err
 	}
 	found, err := c.compareSettings(ctx, present, point)
@@ -243,7 +244,7 @@ func (c *comparison) awaitPoint(ctx context.Context) (follower standby.FollowerS
 // compareSettings returns what differs from a point, and from each later one that the follower may have applied
 // before the settings were read (invariant 1).
 func (c *comparison) compareSettings(ctx context.Context, present *settings, point state.Point) (findings, error) {
-	found, err := present.compareWith(point)
+	found, err := present.compareWith(ctx, point)
 	if err != nil || len(found) == 0 {
 		return found, err
 	}
@@ -260,7 +261,7 @@ func (c *comparison) compareSettings(ctx context.Context, present *settings, poi
 		if err != nil {
 			return nil, fmt.Errorf("--from: %w", err)
 		}
-		others, err := present.compareWith(other)
+		others, err := present.compareWith(ctx, other)
 		if err != nil {
 			return nil, err
 		}

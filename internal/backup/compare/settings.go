@@ -24,8 +24,7 @@ type settings struct {
 	selected []string
 	topics   map[string]inspect.Topic
 	configs  map[string]inspect.Config
-	// wantedConfigs returns the keys that a follower gives a topic.
-	wantedConfigs func(state.Topic) map[string]string
+	rules    standby.FollowerRules
 	// hasAuthorizer is false if the standby cannot have ACLs.
 	hasAuthorizer bool
 	acls          []client.ACL
@@ -45,7 +44,7 @@ func readSettings(ctx context.Context, o Options, follower standby.FollowerState
 			return nil, fmt.Errorf("read the configurations of the topics: %w", failure)
 		}
 	}
-	s.wantedConfigs, err = follower.TopicConfigs(ctx, o.Cluster)
+	s.rules, err = follower.ReadRules(ctx, o.Cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +76,7 @@ func (s *settings) selects(name string) bool {
 
 func (s *settings) comparesAccess() bool { return len(s.selected) == 0 && s.follower.FollowsAccess() }
 
-// wantedTopics yields the topics of a point that the standby should follow, as far as they are compared.
+// wantedTopics returns the topics of a point that the standby should follow, as far as they are compared.
 func (s *settings) wantedTopics(point state.Point) map[state.ID]state.Topic {
 	wanted := maps.Clone(point.Topics)
 	maps.DeleteFunc(wanted, func(_ state.ID, t state.Topic) bool { return !s.follower.Follows(t) || !s.selects(t.Name) })
@@ -96,7 +95,7 @@ func (s *settings) followedTopics() map[state.ID]inspect.Topic {
 }
 
 // describe adds the counts to a report, and names what is not compared (invariant 2).
-func (s *settings) describe(point state.Point, report *Report) error {
+func (s *settings) describe(ctx context.Context, point state.Point, report *Report) error {
 	note := func(format string, names []string) {
 		if len(names) > 0 {
 			report.Notes = append(report.Notes, fmt.Sprintf(format, listNames(names)))
@@ -110,6 +109,11 @@ func (s *settings) describe(point state.Point, report *Report) error {
 	var uncopied, promoted, deleted []string
 	wanted := s.wantedTopics(point)
 	for _, t := range wanted {
+		_, refused, err := s.rules.TopicConfigs(ctx, t)
+		if err != nil {
+			return fmt.Errorf("check the configuration of topic %s: %w", t.Name, err)
+		}
+		report.Notes = append(report.Notes, refused...)
 		report.Topics++
 		report.Partitions += int(t.Partitions)
 		if t.Kind != state.Copied {
@@ -130,17 +134,18 @@ func (s *settings) describe(point state.Point, report *Report) error {
 	note("These topics are promoted, and were not compared: %s.", promoted)
 	note("These topics are not in the restore point, as after their deletion, and were not compared: %s.", deleted)
 	report.Positions = len(s.positions.wanted(point))
-	s.describeAccess(point.Access, report)
+	s.describeAccess(point, report)
 	return nil
 }
 
-func (s *settings) describeAccess(access state.Access, report *Report) {
+func (s *settings) describeAccess(point state.Point, report *Report) {
+	access := point.Access
 	if len(s.selected) > 0 {
 		report.Notes = append(report.Notes, "ACLs and quotas are compared only without --topic.")
 		return
 	}
 	if !s.comparesAccess() {
-		report.Notes = append(report.Notes, "ACLs and quotas were not compared, because the follower leaves them alone after a promotion.")
+		report.Notes = append(report.Notes, "ACLs and quotas were not compared, because the standby has clients of its own since a promotion.")
 		return
 	}
 	report.Quotas = len(access.Quotas)
@@ -150,12 +155,14 @@ func (s *settings) describeAccess(access state.Access, report *Report) {
 	case access.ACLsUnknown:
 		report.Incomplete = append(report.Incomplete, "ACLs were not compared, because the backup may not read those of the source.")
 	case s.hasAuthorizer:
+		_, _, replaced := s.rules.ACLChanges(point, s.acls)
+		report.Notes = append(report.Notes, replaced...)
 		report.ACLs = len(access.ACLs)
 	}
 }
 
 // compareWith returns the differences from a point.
-func (s *settings) compareWith(point state.Point) (findings, error) {
+func (s *settings) compareWith(ctx context.Context, point state.Point) (findings, error) {
 	found := findings{}
 	followed := s.followedTopics()
 	for id, wanted := range s.wantedTopics(point) {
@@ -170,15 +177,20 @@ func (s *settings) compareWith(point state.Point) (findings, error) {
 		case t.Partitions != wanted.Partitions:
 			found.differ(about, "Topic %s has %d partitions on the standby, and %d in the backup.", t.Name, t.Partitions, wanted.Partitions)
 		}
-		if isFollowed {
-			s.compareConfigs(t.Name, s.wantedConfigs(wanted), found)
+		if !isFollowed {
+			continue
 		}
+		configs, _, err := s.rules.TopicConfigs(ctx, wanted)
+		if err != nil {
+			return nil, fmt.Errorf("check the configuration of topic %s: %w", t.Name, err)
+		}
+		s.compareConfigs(t.Name, configs, found)
 	}
 	s.positions.compareWith(point, found)
 	if !s.comparesAccess() {
 		return found, nil
 	}
-	s.compareACLs(point.Access, found)
+	s.compareACLs(point, found)
 	return found, s.compareQuotas(point.Access, found)
 }
 
@@ -199,7 +211,8 @@ func (s *settings) compareConfigs(name string, wanted map[string]string, found f
 	}
 }
 
-func (s *settings) compareACLs(access state.Access, found findings) {
+func (s *settings) compareACLs(point state.Point, found findings) {
+	access := point.Access
 	if s.follower.SkipsACLs() || access.ACLsUnknown {
 		return
 	}
@@ -209,7 +222,7 @@ func (s *settings) compareACLs(access state.Access, found findings) {
 		}
 		return
 	}
-	missing, revoked := s.follower.ACLChanges(access, s.acls)
+	missing, revoked, _ := s.rules.ACLChanges(point, s.acls)
 	for _, acl := range missing {
 		found.differ(subject{what: acl.String()}, "The standby lacks this ACL: %s", acl)
 	}

@@ -65,25 +65,41 @@ func (f FollowerState) IsPromoted(name string) bool { return f.saved.wasPromoted
 // Follows reports whether a topic of a point belongs on the standby.
 func (f FollowerState) Follows(t state.Topic) bool { return isFollowable(t) && !f.IsPromoted(t.Name) }
 
-// FollowsAccess reports whether the follower still applies ACLs and quotas.
+// FollowsAccess reports whether the follower still applies all ACLs and quotas.
 func (f FollowerState) FollowsAccess() bool { return len(f.saved.promotions) == 0 }
 
 // SkipsACLs reports whether the follower is told to leave ACLs alone.
 func (f FollowerState) SkipsACLs() bool { return f.saved.standby.SkipACLs }
 
-// TopicConfigs returns a function that gives the keys which a topic of a point should have on the standby.
-func (f FollowerState) TopicConfigs(ctx context.Context, cluster *inspect.Cluster) (func(state.Topic) map[string]string, error) {
-	configurer, err := restore.NewTopicConfigurer(ctx, cluster)
-	return func(t state.Topic) map[string]string {
-		configs, _ := configurer.Configs(t) // The plan of a promotion has these warnings.
-		return configs
-	}, err
+// FollowerRules says what a follower gives the standby in place of the source's configurations and ACLs.
+type FollowerRules struct {
+	saved      *savedState
+	topics     map[string]*topic
+	configurer restore.TopicConfigurer
 }
 
-// ACLChanges returns the ACLs of a point that the standby lacks, and those that it still has from earlier points.
-func (f FollowerState) ACLChanges(point state.Access, present []client.ACL) (missing, revoked []client.ACL) {
-	missing, revoked = f.saved.aclChanges(point, present)
-	return missing, slices.DeleteFunc(revoked, func(acl client.ACL) bool { return !slices.Contains(present, acl) })
+// ReadRules reads the topics and the defaults of the standby, on which the rules depend.
+func (f FollowerState) ReadRules(ctx context.Context, cluster *inspect.Cluster) (r FollowerRules, err error) {
+	r.saved = f.saved
+	r.topics, err = readTopics(ctx, cluster, nil)
+	if err != nil {
+		return r, err
+	}
+	r.configurer, err = restore.NewTopicConfigurer(ctx, cluster)
+	return r, err
+}
+
+// TopicConfigs returns the keys that a topic of a point should have on the standby, and sentences about the values that
+// the standby refuses.
+func (r FollowerRules) TopicConfigs(ctx context.Context, t state.Topic) (configs map[string]string, refused []string, err error) {
+	return r.configurer.Configs(ctx, t, r.saved.standby.Configs)
+}
+
+// ACLChanges returns the ACLs that the standby lacks at a point, and those that it still has from earlier points. The
+// sentences are about those that it gets in another form.
+func (r FollowerRules) ACLChanges(point state.Point, present []client.ACL) (missing, revoked []client.ACL, replaced []string) {
+	plan := followerACLScope(r.saved, r.topics, point).plan(point.Access, present)
+	return plan.missing, slices.DeleteFunc(plan.revoked, func(acl client.ACL) bool { return !slices.Contains(present, acl) }), plan.warnings
 }
 
 // DifferingQuotas returns the quotas in which the standby differs from a point, apart from additional ones of its own.

@@ -51,7 +51,7 @@ func verifyStandby(s *session, set *options.Set) (exit int, err error) {
 	s.Printf("Compared the standby with restore point %d of %s (%s) in %s:\n", report.Point, formatTime(report.Time), describeAge(report.Time, time.Now()), backup.location)
 	s.Printf("  %s in %s of %s, %s, %s and %s.\n", phrase.Counted(report.Records, "record"), phrase.Counted(report.Partitions, "partition"), phrase.Counted(report.Topics, "topic"),
 		phrase.Counted(report.Positions, "group position"), phrase.Counted(report.ACLs, "ACL"), phrase.Counted(report.Quotas, "quota"))
-	printLines(s, "Note: ", report.Notes)
+	printFirstLines(s, "Note: ", report.Notes)
 	printFirstLines(s, "INCOMPLETE: ", report.Incomplete)
 	printFirstLines(s, "DIFFERENCE: ", report.Differences)
 	s.Printf("%s\n", result)
