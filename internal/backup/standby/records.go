@@ -11,7 +11,6 @@ import (
 	"barnabas/internal/backup/apply"
 	"barnabas/internal/backup/importer"
 	"barnabas/internal/backup/journal"
-	"barnabas/internal/backup/standby/savedpoint"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/protocol/record"
@@ -117,7 +116,7 @@ func (r *round) planTransfer() (*transfer, state.Point) {
 	for p := range r.partitions {
 		saved := r.pointPartition(p)
 		from := max(p.next, saved.Start)
-		until := savedpoint.FinishedEnd(saved) // invariant 1
+		until := saved.FinishedEnd() // invariant 1
 		if p.awaitsReload || from >= until {
 			continue
 		}

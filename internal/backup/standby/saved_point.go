@@ -130,7 +130,7 @@ func (p *pointSaver) finish(ctx context.Context) error {
 	logEnds := map[state.PartitionID]kafka.Offset{}
 	for partition := range p.round.partitions {
 		saved := p.round.pointPartition(partition)
-		if !partition.awaitsReload && max(partition.next, saved.Start) >= savedpoint.FinishedEnd(saved) {
+		if !partition.awaitsReload && max(partition.next, saved.Start) >= saved.FinishedEnd() {
 			logEnds[partition.source] = partition.logEnd
 		}
 	}

@@ -21,8 +21,8 @@ var savedPointFaults = []fault{
 		name:      "damaged_partition_saved_as_complete",
 		invariant: standbyDir + " 9",
 		file:      standbyDir + "/saved_point.go",
-		is:        ">= savedpoint.FinishedEnd(saved) {",
-		becomes:   ">= savedpoint.FinishedEnd(saved) || PLANTED {",
+		is:        ">= saved.FinishedEnd() {",
+		becomes:   ">= saved.FinishedEnd() || PLANTED {",
 		test:      "TestAPartitionThatIsLoadedAgainGetsThePositionsOfItsNewHistory",
 	},
 	{

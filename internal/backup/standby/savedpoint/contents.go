@@ -196,13 +196,3 @@ type scanEnd struct {
 func partitionOf(key state.PositionKey) state.PartitionID {
 	return state.PartitionID{Topic: key.Topic, Partition: key.Partition}
 }
-
-// FinishedEnd returns the offset below which all transactions of a partition are finished. The point lists those
-// that are open or left out. One that it includes before its marker has arrived counts too.
-func FinishedEnd(p state.Partition) kafka.Offset {
-	end := p.End
-	for _, t := range p.Transactions {
-		end = min(end, t.First)
-	}
-	return end
-}

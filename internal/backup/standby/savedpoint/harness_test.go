@@ -103,7 +103,7 @@ func (f *fixture) follow(stuck ...state.PartitionID) *journal.Reader {
 func finishedEnds(p state.Point) archive.Offsets {
 	ends := archive.Offsets{}
 	for id, partition := range p.Partitions {
-		ends[id] = max(partition.Start, FinishedEnd(partition))
+		ends[id] = max(partition.Start, partition.FinishedEnd())
 	}
 	return ends
 }

@@ -40,7 +40,7 @@ func (l *Log) scan(ctx context.Context, backup *journal.Reader, point state.Poin
 	next.scanEnds = maps.Clone(l.scanEnds)
 	for id := range from {
 		p := point.Partitions[id]
-		next.scanEnds[id] = scanEnd{Copy: lastCopy(p), Offset: FinishedEnd(p)}
+		next.scanEnds[id] = scanEnd{Copy: lastCopy(p), Offset: p.FinishedEnd()}
 	}
 	// The next round tries again, because the object may be put back.
 	onLoss := func(loss journal.Loss) error {

@@ -33,7 +33,7 @@ type tail struct {
 // continuesTail reports whether the tail of a partition at one point is the beginning of its tail at a later one.
 // That is so until a transaction that the earlier point left out has ended.
 func continuesTail(earlier, later state.Partition) bool {
-	if lastCopy(earlier) != lastCopy(later) || earlier.End > later.End || FinishedEnd(earlier) != FinishedEnd(later) {
+	if lastCopy(earlier) != lastCopy(later) || earlier.End > later.End || earlier.FinishedEnd() != later.FinishedEnd() {
 		return false
 	}
 	for _, old := range earlier.Transactions {
@@ -64,7 +64,7 @@ func (l *Log) readTails(ctx context.Context, backup *journal.Reader, point state
 	for _, id := range ids {
 		p := point.Partitions[id]
 		replaced[id] = true
-		from := max(p.Start, FinishedEnd(p))
+		from := max(p.Start, p.FinishedEnd())
 		if from >= p.End {
 			continue
 		}
