@@ -62,7 +62,7 @@ func (x *servedPartition) Role(access fetchserver.Access, epoch kafka.LeaderEpoc
 	return fetchserver.Role{
 		Log: r.log, Leader: r.leaderID, LeaderEpoch: r.leaderEpoch, Refusal: refusal,
 		Code: r.code, Gone: r.gone(), Restoring: r.restoring, ClosedToReaders: r.closedToReaders(),
-		ImportEnd: r.settings.importEnd(x.id.Partition),
+		Reloading: r.isReloading(), ImportEnd: r.settings.importEnd(x.id.Partition),
 		Throttled: access == fetchserver.Replication && r.settings.leaderThrottled.Has(x.id.Partition, x.env.self),
 	}
 }

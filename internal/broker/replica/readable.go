@@ -17,6 +17,12 @@ import (
 // closedToReaders reports whether consumers are refused because the topic is held.
 func (r *role) closedToReaders() bool { return r.settings.topic.ClosedToReaders() }
 
+// isReloading reports whether a standby's topic is closed after the reset of a partition.
+func (r *role) isReloading() bool {
+	t := &r.settings.topic
+	return t.WasReset && t.Followed() && t.ClosedToReaders()
+}
+
 // closeToReaders gives their new settings to the hosted topics that a delta leaves closed to readers. It must come
 // before the delta's roles, whereas all other settings come after them.
 func (m *Manager) closeToReaders(d *image.Delta, defaults *settings) {

@@ -3,6 +3,8 @@ package replica
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/kraft/metadata/metarec"
@@ -72,4 +74,30 @@ func TestAClosedRepartitionTopicOfAStandbyListsItsOffsets(t *testing.T) {
 	for name, lists := range wanted {
 		expect(t, name, n.listOffset(name, kafka.TimestampLatest) == "NONE 0 epoch 0", lists)
 	}
+}
+
+func TestAnOldConsumerWaitsThroughAReloadWithoutAnError(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t, oneDisk())
+		n.create("a", 1, topicInRestore, followedTopic, readableTopic)
+		n.start()
+		defer n.close()
+		fetch := func(version int16) string {
+			return n.fetch(fetchOptions{version: version, epoch: -1, wait: time.Second}, a0(5)).show()
+		}
+		expect(t, "import", startImport(n.m, importedAt(0, 4, 1)).outcome(t), "NONE 0")
+		atTheEnd := fetch(10)
+		waiting := make(chan string)
+		go func() { waiting <- fetch(10) }()
+		synctest.Wait()
+		n.replay(append(resetRecords(n.img), readableRecord(nil))...)
+		expect(t, "a fetch that was waiting", <-waiting, atTheEnd)
+		start := time.Now()
+		expect(t, "the next one", fetch(10), atTheEnd)
+		expect(t, "its wait", time.Since(start), time.Second)
+		expect(t, "a newer version", fetch(11), "a-0 NOT_LEADER_OR_FOLLOWER")
+		expect(t, "the reload", startImport(n.m, importedAt(0, 4, 1), importedAt(5, 5, 1)).outcome(t), "NONE 0")
+		n.replay(readableRecord(new("true")))
+		expect(t, "afterwards", fetch(10), "a-0 hw=6 [5..5]")
+	})
 }

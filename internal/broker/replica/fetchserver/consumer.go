@@ -21,6 +21,11 @@ func (srv *Server) readForConsumer(f *Fetch, e *readEntry, limit int) (done bool
 		access = LeaderOrFollower
 	}
 	r := e.slot.Value.partition.Role(access, e.slot.CurrentLeaderEpoch)
+	if srv.waitsForReload(f, e, r) {
+		e.out.HighWatermark = int64(e.slot.FetchOffset)
+		e.out.LastStableOffset = int64(e.slot.FetchOffset)
+		return false
+	}
 	if r.ClosedToReaders && r.Refusal == kafka.ErrNone && f.replica != DebugReplica {
 		// Every client retries this error, and some do so at once. It can last for hours, so the fetch waits.
 		return e.refuse(kafka.ErrNotLeaderOrFollower)
@@ -37,6 +42,24 @@ func (srv *Server) readForConsumer(f *Fetch, e *readEntry, limit int) (done bool
 		return false
 	}
 	return srv.readLog(f, e, r, limit)
+}
+
+// lastVersionWithoutRetries is the highest Fetch version of kafka-go.
+const lastVersionWithoutRetries = 10
+
+// waitsForReload reports whether a consumer waits as at the log end, in place of an error, while a standby loads a
+// partition of its topic again. After any error kafka-go lists the offsets, and it fails after three refusals, which
+// take half a second. It also does so after an empty response whose high watermark is not its position.
+func (srv *Server) waitsForReload(f *Fetch, e *readEntry, r Role) bool {
+	if !r.Reloading || !f.fromConsumer() || f.Request.Version > lastVersionWithoutRetries {
+		return false
+	}
+	// The leader does not lead while it empties its log.
+	if r.Refusal == kafka.ErrNotLeaderOrFollower {
+		other, _ := srv.opts.OtherLeader(e.slot.Topic, e.slot.Index)
+		return other == kafka.NoBroker
+	}
+	return r.Refusal == kafka.ErrNone
 }
 
 // preferredReadReplica is the follower to which the leader sends the consumer, or

@@ -75,6 +75,8 @@ type Role struct {
 	Restoring bool
 	// ClosedToReaders says that the topic is being loaded from a backup. It serves replicas and their comparisons, but no consumer.
 	ClosedToReaders bool
+	// Reloading says that it is closed, belongs to a standby, and has had a partition reset.
+	Reloading bool
 	// ImportEnd applies to consumers, and is zero unless the topic was restored.
 	ImportEnd offsetgap.End
 	// Throttled is set, for Replication only, if leader.replication.throttled.replicas names the replica.
