@@ -6,8 +6,8 @@ var controllerFaults = []fault{
 	{
 		name:    "records_of_remote_metadata_are_deleted",
 		file:    "internal/node/api/deleterecords.go",
-		is:      "if b.protectsRemoteMetadata(tp) {",
-		becomes: "if !PLANTED && b.protectsRemoteMetadata(tp) {",
+		is:      "if b.protectsRemoteMetadata(tp) ||",
+		becomes: "if (!PLANTED && b.protectsRemoteMetadata(tp)) ||",
 		test:    "TestRemoteMetadataKeepsItsRecords",
 		testDir: "internal/node",
 	},

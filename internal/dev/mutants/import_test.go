@@ -73,8 +73,8 @@ var importFaults = []fault{
 	{
 		name:    "held_topic_reports_an_end",
 		file:    "internal/broker/replica/offsets.go",
-		is:      "if r.restoreInProgress() && !q.whole {",
-		becomes: "if r.restoreInProgress() && !q.whole && !PLANTED {",
+		is:      "if !q.whole && r.withholdsOffsets(p.id.Topic) {",
+		becomes: "if !q.whole && r.withholdsOffsets(p.id.Topic) && !PLANTED {",
 		test:    importNoClients,
 	},
 	{
