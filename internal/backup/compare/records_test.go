@@ -50,7 +50,7 @@ func TestARecordThatOnlyOneSideHasMustBeReplaced(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		p := &partition{isCompacted: !c.isPlain, bounds: bounds{end: 10}}
+		p := &partition{isCompacted: !c.isPlain, end: 10}
 		m := &merge{partition: p, keys: newUnmatchedKeys(keyClass{}, 10), backup: cursor{batches: [][]byte{batch}}, below: 3}
 		for _, r := range parseLog(t, c.standby) {
 			m.take(&r)

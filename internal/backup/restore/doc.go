@@ -99,6 +99,7 @@
 //	defaults.go      the dynamic defaults of the brokers
 //	execute.go       the order of the changes
 //	release.go       the last step
+//	ends.go          where the restored partitions end, for a promotion to save
 //	import.go        appends copied records at their offsets
 //	unused_offsets.go  records the gaps of a topic, for the brokers and for the tools that show lag
 //	produce.go       produces copied records at new offsets, instead of importing them

@@ -9,7 +9,7 @@ var standbyModelFaults = []fault{
 	{
 		name:      "unfinished_transaction_passed",
 		invariant: standbyDir + " 1",
-		file:      standbyDir + "/savedpoint/contents.go",
+		file:      backupDir + "/state/partition.go",
 		is:        "end = min(end, t.First)",
 		becomes:   "if !PLANTED { end = min(end, t.First) }",
 		test:      standbyModel,
@@ -393,8 +393,8 @@ var standbyFaults = []fault{
 	{
 		name:    "lost_membership_reported_as_success",
 		file:    standbyDir + "/follower.go",
-		is:      "errPromoted) {\n\t\treturn nil",
-		becomes: "errPromoted) || PLANTED {\n\t\treturn nil",
+		is:      "errPromoted) {\n\t\tf.checkPromoted",
+		becomes: "errPromoted) || PLANTED {\n\t\tf.checkPromoted",
 		test:    "TestAFollowerThatWasRemovedFromTheGroupChangesNothing",
 	},
 	{

@@ -15,5 +15,6 @@
 //	metrics.go          the backup's metrics
 //	standby.go          RunStandby, the standby's properties, routes and readiness
 //	standby_report.go   the standby's document at /status, and what counts as a problem
+//	standby_source.go   its problems about the old cluster after a promotion
 //	standby_metrics.go  the standby's metrics
 package backupservice
