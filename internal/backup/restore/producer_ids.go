@@ -19,7 +19,7 @@ func (r *accessPlanner) planProducerIDs(ctx context.Context) error {
 		return nil
 	}
 	const consequence = "Stop all producers of the source before you start any on the target, or acknowledged records can be lost."
-	if _, hasFloor := r.brokers.Settings[kafka.ProducerIDFloorKey]; !hasFloor {
+	if _, hasFloor := r.brokers.Settings[kafka.ProducerIDFloorKey]; r.brokers.Described && !hasFloor {
 		r.Warn("The target issues the source's producer ids again, because its brokers do not show the key %s. %s", kafka.ProducerIDFloorKey, consequence)
 		return nil
 	}
