@@ -12,7 +12,7 @@ import (
 )
 
 // The source's ACLs are about the source's data. The standby can also have topics that the source has no say in:
-// its own, such as those of a registry, and those that were promoted earlier. These rules keep invariant 10:
+// its own, such as those of a registry, and those that were promoted earlier. These rules keep invariant 12:
 //
 //   - An ALLOW whose prefix or wildcard covers such a topic is created only as literal ACLs of the selected topics.
 //     Until the first promotion, that also replaces one which was created before a service's topic appeared.

@@ -44,8 +44,7 @@
 //  10. Clients can read a followed topic only after its load, and only while the standby has its ACLs.
 //  11. While a topic is readable, each group that has a position in it at the point is closed. A group that reads a
 //     promoted topic is never closed again, and keeps its positions there.
-//
-// 10. No change of an ACL opens a topic of the standby's own, or a promoted one. A promotion opens only its own topics.
+//  12. No change of an ACL opens a topic of the standby's own, or a promoted one. A promotion opens only its own topics.
 //
 // # Files
 //

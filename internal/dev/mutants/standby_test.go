@@ -16,6 +16,22 @@ var standbyModelFaults = []fault{
 		testDir:   backupDir,
 	},
 	{
+		name:      "pattern_opens_another_topic",
+		invariant: standbyDir + " 12",
+		file:      standbyDir + "/acl_scope.go",
+		is:        `acl.Permission != "ALLOW" || len(others) == 0:`,
+		becomes:   `acl.Permission != "ALLOW" || len(others) == 0 || PLANTED:`,
+		test:      "TestAPromotionGrantsNothingOnTopicsThatItDoesNotOpen",
+	},
+	{
+		name:    "producer_ids_of_the_source_issued_again",
+		file:    backupDir + "/restore/access.go",
+		is:      "floor > 0 {",
+		becomes: "floor > 0 && !PLANTED {",
+		test:    "TestProducersThatOutliveAMoveHaveTheirRecordsStoredOnce",
+		testDir: standbyDir,
+	},
+	{
 		name:    "abort_marker_above_the_limit_ignored",
 		file:    standbyDir + "/records.go",
 		is:      "saved.Extents = p.extents\n",
