@@ -290,7 +290,7 @@ func (p *promotion) describeSharedGroups(report *Report, of part, point state.Po
 	}
 	maps.DeleteFunc(inside, func(group string, _ bool) bool { return !outside[group] })
 	if len(inside) > 0 && len(p.record.Parts) == 1 {
-		report.warn("These groups also read topics that are not promoted: %s. They cannot read those on the standby, and must be stopped again when those are promoted.", listNames(sorting.Keys(inside)))
+		report.warn("These groups also read topics that are not promoted: %s. No client can read those on the standby then, and the groups must be stopped again when those are promoted.", listNames(sorting.Keys(inside)))
 	}
 }
 

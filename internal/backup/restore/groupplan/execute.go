@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"barnabas/client"
+	"barnabas/internal/clientkit/adminops"
 	"barnabas/internal/clientkit/groupadmin"
 )
 
@@ -68,5 +69,6 @@ func (p *Plan) setOffsets(ctx context.Context, g *Group) error {
 	case g.Share:
 		return groupadmin.AlterShareOffsets(ctx, p.options.Cluster.Conn, g.ID, starts)
 	}
-	return p.options.Cluster.Admin.AlterConsumerGroupOffsets(ctx, g.ID, commits)
+	admin := p.options.Cluster.Admin
+	return adminops.UnlessGroupClosed(ctx, admin, g.ID, func(ctx context.Context) error { return admin.AlterConsumerGroupOffsets(ctx, g.ID, commits) })
 }
