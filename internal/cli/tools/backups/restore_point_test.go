@@ -142,9 +142,9 @@ func TestADeletedTopicComesBackIntoItsRunningCluster(t *testing.T) {
 	s.write("orders", "new")
 	s.copyAll()
 	s.restore(s, "--topic orders --execute", 0, "restored already", "Restored 0 topics", "delete it first")
-	s.wantRecords("orders", "1:a 2:b 3:new")
+	s.wantRecords("orders", "1:a 2:b 1000003:new")
 	s.restore(s, "--topic orders --as again --execute", 0)
-	s.wantRecords("again", "1:a 2:b 3:new")
+	s.wantRecords("again", "1:a 2:b 1000003:new")
 }
 
 func TestARestoreAsksWhichTopicOfANameIsWanted(t *testing.T) {
@@ -225,8 +225,8 @@ func TestATopicGoesBackToBeforeItsBadRecords(t *testing.T) {
 	s.copyAll()
 	s.restore(s, "--topic orders --execute --at "+formatTime(good.Ended), 0, " of "+formatTime(good.Ended))
 	s.write("orders", "new")
-	s.wantRecords("orders", "0:a 1:b 4:new")
-	s.wantOffset("idle", "orders", 4)
+	s.wantRecords("orders", "0:a 1:b 1000004:new")
+	s.wantOffset("idle", "orders", 2)
 	s.wantOffset("live", "orders", 1)
 }
 
@@ -304,7 +304,7 @@ func TestThePlanNamesConnectorsThatAreAheadOfTheRecords(t *testing.T) {
 		t.Errorf("a connector is named:\n%s", out)
 	}
 	plain.wantRecords("lines", filled+" 6:pad6")
-	s.restore(whole, "--execute --topic lines", 0)
+	s.restore(whole, "--execute --topic lines --offset-margin 0", 0)
 	s.write("lines", "pad7", "pad8")
 	s.awaitUpload("lines", 7)
 	s.wantRecords("lines", filled+" 6:pad6 7:pad7 8:pad8")
@@ -480,7 +480,9 @@ func TestThePlanSaysWhatThePointHasAndLacks(t *testing.T) {
 	})
 	s.restore(old, "--execute", 2, "complete only"+upTo, "LOSS: Restore point 2 lacks the quotas", "LOSS: Topic orders lacks the last 5 offsets", "may repeat")
 	s.wantRecords("orders", "0:old 2:after")
-	s.wantRange("orders", 0, 8)
+	s.wantRange("orders", 0, 3)
+	s.write("orders", "new")
+	s.wantRecords("orders", "0:old 2:after 1000008:new")
 }
 
 func TestADamagedPackLeavesItsTopicClosed(t *testing.T) {
