@@ -212,10 +212,12 @@ func describeOutcome(ctx context.Context, p *promotion, point state.Point, compa
 	if len(report.Losses) > 0 {
 		return
 	}
-	claim, same := "Nothing is lost", "the same records and committed offsets as the promoted topics"
+	claim := "Nothing is lost"
+	same := "the same records and committed offsets as the promoted topics"
 	if p.SkipOffsets {
 		report.note("The groups got no offsets, because of --skip-offsets.")
-		claim, same = "No record is lost", "the same records as the promoted topics"
+		claim = "No record is lost"
+		same = "the same records as the promoted topics"
 	}
 	const later = "What it accepts from now on does not reach the standby. Run this command again to check that."
 	switch effect {

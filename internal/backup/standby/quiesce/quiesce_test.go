@@ -67,7 +67,8 @@ func TestASilenceMustOutlastTheUsualPauses(t *testing.T) {
 		partitions := []client.TopicPartition{{Topic: "t"}, {Topic: "t", Partition: 1}}
 		source := &logs{ages: map[client.TopicPartition][]time.Duration{partitions[0]: c.ages, partitions[1]: c.otherPartition}}
 		activity, err := ReadActivity(t.Context(), source, partitions, now)
-		pause, pausing := activity.UsualPause("t"), len(activity.Pausing(now)) > 0
+		pause := activity.UsualPause("t")
+		pausing := len(activity.Pausing(now)) > 0
 		if err != nil || (pause-c.pause).Abs() > s || pausing != c.pausing {
 			t.Errorf("%s: the pause is %v, pausing is %t, and the error %v", name, pause, pausing, err)
 		}

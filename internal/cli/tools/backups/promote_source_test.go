@@ -119,7 +119,7 @@ func TestSilenceIsNoProofWithoutADenial(t *testing.T) {
 	member := source.join("billing", "orders")
 	target.promote(source, planned, 0, "because it has no authorizer", "orders (last at ", "usual pause about ", "may write again: hourly.", " in orders at ", "have members: billing (")
 	check(t, member.Close())
-	target.promote(source, planned+" --execute", 1, "nothing was promoted", "add --writers-stopped")
+	target.promote(source, planned+" --execute --timeout 0s", 1, "nothing was promoted", "add --writers-stopped")
 	target.promote(source, planned+" --execute --deny-writes --writers-stopped", 1, "--deny-writes cannot be used")
 	target.promote(source, planned+" --execute --writers-stopped --timeout 4s", 1, "still waiting for these topics to be silent for twice their usual pause")
 
