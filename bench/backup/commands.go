@@ -21,11 +21,13 @@ const (
 	topicPartitions = 100
 )
 
+func (t *trial) lastClusterID() string { return fmt.Sprintf("bench%016dA", t.nodes) }
+
 // startNode starts an empty cluster of one node, with an id of its own.
 func (t *trial) startNode() (*kit.Node, error) {
 	t.nodes++
 	cluster, err := kit.NewCluster(t.server, filepath.Join(t.dir, fmt.Sprint("cluster-", t.nodes)),
-		kit.ClusterOptions{Combined: 1, ID: fmt.Sprintf("bench%016dA", t.nodes), Properties: []string{"barnabas.scrub.enable=false"}})
+		kit.ClusterOptions{Combined: 1, ID: t.lastClusterID(), Properties: []string{"barnabas.scrub.enable=false"}})
 	if err != nil {
 		return nil, err
 	}

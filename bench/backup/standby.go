@@ -95,7 +95,8 @@ func (t *trial) checkStandby(s *source, backup, follower *kit.Service, target *k
 	if _, err := fmt.Sscan(value, &imported); err != nil || int64(imported) != s.bytes {
 		return errors.Join(err, fmt.Errorf("the follower has imported %.0f of %d bytes", imported, s.bytes))
 	}
-	out, err := t.server.Tool("cluster", "promote", "--bootstrap-server", target.Address(), "--from", backup.Properties(), "--source-lost", "--execute")
+	// The target is the node that was started last, and its source is alive.
+	out, err := t.server.Tool("cluster", "promote", "--bootstrap-server", target.Address(), "--from", backup.Properties(), "--source-lost", "--confirm-cluster", t.lastClusterID(), "--execute")
 	if err != nil || out.Exit != 0 {
 		return errors.Join(err, fmt.Errorf("cluster promote: exit code %d\n%s%s", out.Exit, out.Stdout, out.Stderr))
 	}

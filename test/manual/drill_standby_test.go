@@ -78,6 +78,7 @@ func promoteAndGoBack(d *drill) {
 	d.commitOffset(old, "orders", 1)
 	d.produce(old, "orders", "second")
 	standby := d.startEmptyCluster(old)
+	confirmStandby := " --confirm-cluster " + d.lastHostsClusterID()
 	stopBackup, stopFollower := d.startStandby(old, standby)
 	d.awaitStandby(standby, "orders", 2)
 
@@ -102,7 +103,7 @@ func promoteAndGoBack(d *drill) {
 
 	d.read("standby.md#after-a-disaster")
 	d.find(d.run(standby, "cluster promote", "standby:9092", standby.Address()), `The window of loss begins at(?s:.*)Nothing was changed`)
-	d.sh(standby, d.take("cluster promote")+" --execute", "standby:9092", standby.Address())
+	d.sh(standby, d.take("cluster promote")+" --execute"+confirmStandby, "standby:9092", standby.Address())
 	d.expectOffset(standby, "orders", 1)
 	d.produce(standby, "orders", "fourth")
 	stopFollower()

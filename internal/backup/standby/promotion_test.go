@@ -16,7 +16,8 @@ import (
 )
 
 func (p *pair) promotionOptions(s Selection) PromotionOptions {
-	return PromotionOptions{Cluster: p.options.Cluster, Backup: p.options.Backup, Selection: s, Progress: func(string, ...any) {}, Waiting: func([]string) {}}
+	return PromotionOptions{Cluster: p.options.Cluster, Backup: p.options.Backup, Selection: s, Progress: func(string, ...any) {}, Waiting: func([]string) {},
+		ConfirmedCluster: must(p.options.Cluster.Admin.DescribeCluster(p.t.Context())).ID}
 }
 
 // startWithTopics returns a standby of orders, audit and the deleted topic old, at point 2. The backup has point 3.

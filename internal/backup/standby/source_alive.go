@@ -16,20 +16,18 @@ import (
 const (
 	// roundTime is how long a round of the backup is expected to take.
 	roundTime = 2 * time.Second
-	// maxPointWait limits the delay of a promotion, whatever the backup's interval and clock are.
-	maxPointWait = 45 * time.Second
+	// maxPointWait limits the delay of a promotion. A point that is due later, because of the backup's interval or
+	// its clock, is not waited for, and the plan's warning is all that remains.
+	maxPointWait = time.Minute
 )
 
 // nextPointDue returns the time by which a running backup has written the point after the given one. It is zero for
-// a backup that does not record its interval. A source that was idle before the point may get no other for
-// state.MaxPause. One that was busy is expected to stay so, which keeps the delay short where an outage costs most.
+// a backup that does not record its interval. Any source may get no record after the point, and the
+// backup then writes the next one only after state.MaxPause.
 func nextPointDue(point state.Point) time.Time {
 	interval := time.Duration(point.Cluster.IntervalMs) * time.Millisecond
 	if interval == 0 {
 		return time.Time{}
-	}
-	if point.IdleUntil.IsZero() {
-		return point.Ended.Add(2*interval + roundTime)
 	}
 	return point.Ended.Add(state.MaxPause + interval + roundTime)
 }
@@ -70,10 +68,9 @@ func confirmLostSource(ctx context.Context, p *promotion) error {
 // it. A store that cannot be read is no reason to stop a promotion here.
 func awaitNextPoint(ctx context.Context, p *promotion) (next state.Header, completed bool) {
 	wait := time.Until(nextPointDue(p.newest))
-	if wait <= 0 || !p.newest.IsCut() {
+	if wait <= 0 || wait > maxPointWait || !p.newest.IsCut() {
 		return next, false
 	}
-	wait = min(wait, maxPointWait)
 	p.Waiting([]string{fmt.Sprintf("up to %v, to see that the source's backup has stopped (--confirm-cluster skips this)", wait.Round(time.Second))})
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()

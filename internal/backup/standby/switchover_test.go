@@ -91,9 +91,8 @@ func TestALostSourceSeemsAliveOnlyUntilItsNextPointIsOverdue(t *testing.T) {
 		want   string
 	}{
 		"a new point":           {want: "seems alive"},
-		"an overdue one":        {age: 13 * time.Second},
-		"an idle source":        {age: 30 * time.Second, change: func(p *promotion) { p.newest.IdleUntil = p.newest.Ended }, want: "seems alive"},
-		"an idle one, overdue":  {age: 38 * time.Second, change: func(p *promotion) { p.newest.IdleUntil = p.newest.Ended }},
+		"a pause of the source": {age: 30 * time.Second, want: "seems alive"},
+		"an overdue point":      {age: 38 * time.Second},
 		"an incomplete point":   {change: func(p *promotion) { p.newest.Lacks = []string{state.LacksCut} }},
 		"an unknown interval":   {change: func(p *promotion) { p.newest.Cluster.IntervalMs = 0 }},
 		"deleted topics":        {change: func(p *promotion) { p.Deleted = true }},
@@ -113,4 +112,19 @@ func TestALostSourceSeemsAliveOnlyUntilItsNextPointIsOverdue(t *testing.T) {
 			check(t, confirmLostSource(t.Context(), p))
 		}
 	}
+}
+
+func TestAPromotionGoesOnWhenTheNextPointIsOverdue(t *testing.T) {
+	t.Parallel()
+	p := must(readPromotion(t.Context(), startWithTopics(t).promotionOptions(Selection{})))
+	p.ConfirmedCluster = ""
+	p.newest.Ended = time.Now().Add(-state.MaxPause)
+	p.newest.Cluster.IntervalMs = 1
+	check(t, confirmLostSource(t.Context(), p))
+	if early := time.Until(nextPointDue(p.newest)); early > 0 {
+		t.Errorf("it has gone on %v before the point was due", early)
+	}
+	p.newest.Ended = time.Now().Add(time.Hour)
+	p.Waiting = func([]string) { t.Fatal("it waits for a backup whose clock is an hour ahead") }
+	check(t, confirmLostSource(t.Context(), p))
 }

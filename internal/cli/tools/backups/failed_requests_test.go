@@ -58,7 +58,7 @@ func TestAFailedRequestIsReportedOrRepeated(t *testing.T) {
 			s := startTarget(t)
 			s.follow(&site{dir: wholeDir})
 			return requestfault.Run{State: s.describeWhole, Want: wholeState, Message: "Warning: LOSS:", Command: func(via *requestfault.Proxy, o tool.IO) int {
-				return Run([]string{"promote", "--source-lost", "--execute", "--from", whole, "--bootstrap-server", via.Kafka(s.node.Addr()), "--command-config", requestfault.ClientConfig(t)}, o)
+				return Run([]string{"promote", "--source-lost", "--confirm-cluster=" + s.clusterID(), "--execute", "--from", whole, "--bootstrap-server", via.Kafka(s.node.Addr()), "--command-config", requestfault.ClientConfig(t)}, o)
 			}}
 		},
 	}, {

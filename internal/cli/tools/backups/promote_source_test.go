@@ -223,23 +223,20 @@ func TestASourceThatIsSaidToBeLostMustNotCompleteAnotherPoint(t *testing.T) {
 			p.Cluster.IntervalMs = interval.Milliseconds()
 		})
 	}
-	id := must(target.Admin.DescribeCluster(t.Context())).ID
-	addPoint(time.Minute)
+	id := target.clusterID()
+	addPoint(20 * time.Second)
 	target.promote(source, "--source-lost", 0, "The source seems alive")
 	_, err := target.promoteWith(t.Context(), source, func(step string) {
 		if strings.Contains(step, "to see that the source's backup has stopped") {
-			addPoint(2 * time.Minute)
+			addPoint(25 * time.Second)
 		}
-	}, func(o *standby.PromotionOptions) { o.Source = nil })
+	}, func(o *standby.PromotionOptions) {
+		o.Source = nil
+		o.ConfirmedCluster = ""
+	})
 	if err == nil || !strings.Contains(err.Error(), "--confirm-cluster="+id) || !target.isFollowed("orders") {
 		t.Fatalf("with a running backup, the promotion has returned %v", err)
 	}
 	target.promote(source, "--source-lost --execute --confirm-cluster another", 1, "is cluster "+id+", and not another")
 	target.promote(source, "--source-lost --execute --topic orders --confirm-cluster="+id, 0, "Promoted 1 topic")
-
-	// The source fails just after a point.
-	source.createKnown("rest", 1)
-	source.copyAll()
-	addPoint(time.Millisecond)
-	target.promote(source, "--source-lost --execute", 0, "Promoted 1 topic")
 }

@@ -16,7 +16,7 @@ import (
 // promoteAlone is promote without a store.
 func (s *site) promoteAlone(line string, exit int, texts ...string) {
 	s.t.Helper()
-	stdout, stderr, got := tooltest.CallLine(Run, fmt.Sprintf("promote --bootstrap-server %s %s", s.node.Addr(), line))
+	stdout, stderr, got := tooltest.CallLine(Run, fmt.Sprintf("promote --bootstrap-server %s %s", s.node.Addr(), s.confirmed(line)))
 	if got != exit {
 		s.t.Fatalf("promote %s: exit code %d, want %d\n%s%s", line, got, exit, stdout, stderr)
 	}
@@ -53,7 +53,7 @@ func TestAStandbyIsPromotedAfterItsStoreIsLost(t *testing.T) {
 	check(t, os.Rename(source.dir, moved))
 	t.Cleanup(func() { check(t, os.Rename(moved, source.dir)) })
 
-	line := "--source-lost --execute --exclude a,b --offset-margin 500"
+	line := target.confirmed("--source-lost --execute --exclude a,b --offset-margin 500")
 	_, stderr, exit := tooltest.CallLine(Run, fmt.Sprintf("promote --bootstrap-server %s --from file://%s %s", target.node.Addr(), source.dir, line))
 	if exit != 1 || !target.isFollowed("orders") {
 		t.Fatalf("the exit code is %d\n%s", exit, stderr)

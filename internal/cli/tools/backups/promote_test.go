@@ -32,10 +32,20 @@ func (s *site) asSource() string {
 	return "--source " + s.node.Addr() + " --writers-stopped --idle-time 3s"
 }
 
+func (s *site) clusterID() string { return must(s.Admin.DescribeCluster(s.t.Context())).ID }
+
+// confirmed adds to the options of a promotion after a disaster, so that it does not wait for the backup's next point.
+func (s *site) confirmed(line string) string {
+	if strings.Contains(line, "--confirm-cluster") {
+		return line
+	}
+	return strings.Replace(line, "--source-lost", "--source-lost --confirm-cluster="+s.clusterID(), 1)
+}
+
 // promote runs the command on a standby. It checks the exit code, and that the output has some texts.
 func (s *site) promote(from *site, line string, exit int, texts ...string) string {
 	s.t.Helper()
-	stdout, stderr, got := tooltest.CallLine(Run, fmt.Sprintf("promote --bootstrap-server %s --from %s %s", s.node.Addr(), from.config, line))
+	stdout, stderr, got := tooltest.CallLine(Run, fmt.Sprintf("promote --bootstrap-server %s --from %s %s", s.node.Addr(), from.config, s.confirmed(line)))
 	if got != exit {
 		s.t.Fatalf("promote %s: exit code %d, want %d\n%s%s", line, got, exit, stdout, stderr)
 	}
@@ -50,7 +60,7 @@ func (s *site) promote(from *site, line string, exit int, texts ...string) strin
 // promoteWith runs a planned promotion of the whole cluster, and calls onStep with each step that it reports.
 func (s *site) promoteWith(ctx context.Context, from *site, onStep func(step string), amend ...func(*standby.PromotionOptions)) (*standby.Report, error) {
 	o := standby.PromotionOptions{Cluster: s.Cluster, Backup: from.bucket(), Source: from.Cluster, Timeout: testwait.Limit,
-		WritersStopped: true, IdleTime: quiesce.MinIdleTime,
+		WritersStopped: true, ConfirmedCluster: s.clusterID(), IdleTime: quiesce.MinIdleTime,
 		Progress: func(format string, args ...any) { onStep(fmt.Sprintf(format, args...)) },
 		Waiting:  func(reasons []string) { onStep("waiting for " + strings.Join(reasons, "; ")) }}
 	for _, change := range amend {
