@@ -387,9 +387,11 @@ func TestADeletedTopicIsPromotedWithItsGroups(t *testing.T) {
 	// After the promotion of the whole cluster, no group is closed or emptied again.
 	p.promote(Selection{})
 	p.wantReadableTopics("")
-	wantCode(t, "the commit", p.commit("billing", "audit", 3), kafka.ErrNone)
+	check(t, p.options.Cluster.Admin.CreateTopics(t.Context(), client.NewTopic{Name: "new", Partitions: 1}))
+	p.awaitBroker()
+	wantCode(t, "the commit", p.commit("billing", "new", 3), kafka.ErrNone)
 	p.promote(Selection{Deleted: true})
-	p.wantGroup("billing", "audit:3 orders:2")
+	p.wantGroup("billing", "new:3 orders:2")
 	p.wantGroup("auditor", "audit:1")
 }
 
