@@ -15,7 +15,8 @@ func (e *execution) release(ctx context.Context) (warnings []string, err error) 
 	withOffsets := slices.Concat(filled, e.finishedWithOffsets())
 	admin := importer.Admin{Admin: e.options.Cluster.Admin, Conn: e.options.Cluster.Conn}
 	if e.options.Rules.groupsAreClosed {
-		if admin, err = importer.OpenAdmin(e.options.Cluster); err != nil {
+		admin, err = importer.OpenAdmin(e.options.Cluster)
+		if err != nil {
 			return nil, err
 		}
 		defer func() { err = errors.Join(err, admin.Close()) }()

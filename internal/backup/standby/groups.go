@@ -78,7 +78,8 @@ func (t *groupTable) close() {
 func (t *groupTable) read(ctx context.Context) (err error) {
 	t.readAt = time.Time{}
 	if t.admin.Admin == nil {
-		if t.admin, err = importer.OpenAdmin(t.cluster); err != nil {
+		t.admin, err = importer.OpenAdmin(t.cluster)
+		if err != nil {
 			return err
 		}
 	}

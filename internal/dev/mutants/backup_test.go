@@ -146,8 +146,8 @@ var backupFaults = []fault{
 	{
 		name:    "share_offset_of_the_target_replaced",
 		file:    restoreDir + "/share.go",
-		is:      "if o.StartOffset >= 0 && !replaced {",
-		becomes: "if o.StartOffset >= 0 && !replaced && !PLANTED {",
+		is:      "if o.StartOffset >= 0 {",
+		becomes: "if o.StartOffset >= 0 && !PLANTED {",
 		test:    "TestShareOffsetsWaitForTheTarget",
 		testDir: backupTools,
 	},
@@ -274,8 +274,8 @@ var backupFaults = []fault{
 	{
 		name:    "partition_without_an_offset_skipped",
 		file:    restoreDir + "/offsets.go",
-		is:      "if !saved && extent.RecordsEnd <= extent.LogStart {",
-		becomes: "if !saved && (PLANTED || extent.RecordsEnd <= extent.LogStart) {",
+		is:      "if !needed && !saved {",
+		becomes: "if (PLANTED || !needed) && !saved {",
 		test:    "TestAGroupReadsAPartitionThatIsNewerThanTheBackup",
 		testDir: backupTools,
 	},

@@ -202,6 +202,22 @@ var standbyModelFaults = []fault{
 
 var standbyFaults = []fault{
 	{
+		name:      "topic_of_a_promoted_group_readable",
+		invariant: standbyDir + " 11",
+		file:      standbyDir + "/groups_follow.go",
+		is:        "topics[p.Topic] = true",
+		becomes:   "topics[p.Topic] = !PLANTED",
+		test:      "TestAPromotedGroupCannotUseATopicThatIsStillFollowed",
+	},
+	{
+		name:      "group_emptied_after_the_whole_promotion",
+		invariant: standbyDir + " 11",
+		file:      standbyDir + "/groups_follow.go",
+		is:        "if f.round.saved.hasFinishedWholePromotion() {",
+		becomes:   "if f.round.saved.hasFinishedWholePromotion() && !PLANTED {",
+		test:      "TestADeletedTopicIsPromotedWithItsGroups",
+	},
+	{
 		name:      "own_quota_replaced",
 		invariant: standbyDir + " 3",
 		file:      backupDir + "/apply/quotas.go",
