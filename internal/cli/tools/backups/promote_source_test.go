@@ -125,7 +125,7 @@ func TestSilenceIsNoProofWithoutADenial(t *testing.T) {
 
 	answer := func(text string) (*standby.Report, string, error) {
 		var asked strings.Builder
-		terminal := &session{IO: tool.IO{Context: t.Context(), Stdin: strings.NewReader(text), Stderr: &asked}}
+		terminal := &session{Context: t.Context(), Stdin: strings.NewReader(text), Stderr: &asked}
 		report, err := target.promoteWith(t.Context(), source, func(string) {}, func(o *standby.PromotionOptions) {
 			o.WritersStopped = false
 			o.Confirm = terminal.confirm
