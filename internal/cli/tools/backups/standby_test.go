@@ -275,7 +275,6 @@ func TestTheFollowerChangesNothingThatItDidNotCreate(t *testing.T) {
 	target.createACLs(shared, own)
 	setQuota(target, "both", new(1000.0))
 	target.createKnown("local", 1)
-	target.write("local", "mine")
 	source.createACLs(shared, revoked)
 	setQuota(source, "both", new(2000.0))
 	setQuota(source, "leaver", new(3000.0))
@@ -285,6 +284,7 @@ func TestTheFollowerChangesNothingThatItDidNotCreate(t *testing.T) {
 	wantAccess(target, "User:both User:operator both=1000")
 	source.copyAll()
 	status := target.follow(source)
+	target.write("local", "mine")
 	wantSentence(t, status.Failures, "Topic local is not followed")
 	wantSentence(t, status.Warnings, "keeps its own producer_byte_rate")
 	if !status.CompleteUpTo.IsZero() || !target.isFollowed("orders") {
