@@ -75,7 +75,7 @@ var areas = []area{
 	{name: "shareleader", faults: shareLeaderFaults},
 	{name: "import", trees: []string{importerDir}, faults: importFaults},
 	{name: "followed", faults: followedFaults},
-	{name: "standby", trees: []string{standbyDir}, faults: slices.Concat(standbyModelFaults, savedPointFaults, standbyFaults)},
+	{name: "standby", trees: []string{standbyDir}, faults: slices.Concat(standbyModelFaults, readableFaults, savedPointFaults, standbyFaults)},
 	{name: "margin", faults: marginFaults},
 	{name: "backup", faults: backupFaults},
 	{name: "backupreports", faults: backupReportFaults},
