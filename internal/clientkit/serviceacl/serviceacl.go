@@ -72,7 +72,7 @@ func (n Names) Of(user string) []client.ACL {
 		// Imports and the source's ACLs need ALTER, and its quotas ALTER_CONFIGS.
 		l.allow("CLUSTER", security.ClusterName, "ALTER", "CREATE", "ALTER_CONFIGS")
 		l.allow("TOPIC", "*", "ALL")
-		l.allow("GROUP", "barnabas-standby", "READ")
+		l.allow("GROUP", "*", "READ", "DELETE", "ALTER_CONFIGS") // it keeps the positions, and closes the groups
 	}
 	return l.acls
 }
