@@ -56,6 +56,12 @@
 // TestClientsWaitForARestoreAndReadItsLog has eight libraries read logs with unused offsets, six of
 // them billions. With -linger 20s they also face the held topic for that long.
 //
+// TestAllClientsReadPastTheGapsOfEachRestore restores with the default margin. A program that loads a partition up to its
+// end offset must finish, and a reader whose stored offset is inside the margin must get every new record.
+//
+// TestAllClientsReadAStandby keeps the same readers running on a standby while it follows, loads a partition again,
+// and is promoted without its store. The gate runs both tests with the Go clients only.
+//
 // # Security
 //
 // TestSecureClients has six libraries log in to one node by each mechanism, with a right and a

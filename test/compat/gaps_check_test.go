@@ -95,22 +95,30 @@ func awaitRecords(t *testing.T, outputs []*gapsOutput, partitions []gapsPartitio
 	}
 }
 
-// checkReaders lets the readers read a topic to its end and wait there, and then writes to each partition.
-func (s *gapsSite) checkReaders(topic string, partitions []gapsPartition, readers []gapsReader) {
+// startReaders starts readers at the start offsets of the partitions. stop returns when all have ended.
+func (s *gapsSite) startReaders(topic string, partitions []gapsPartition, readers []gapsReader) (outputs []*gapsOutput, stop func()) {
 	job := gapsJob{bootstrap: s.node.Address(), topic: topic}
 	for _, p := range partitions {
 		job.starts = append(job.starts, p.start)
 	}
 	var running sync.WaitGroup
-	defer running.Wait()
-	ctx, stop := context.WithCancel(s.t.Context())
-	defer stop()
-	var outputs []*gapsOutput
+	ctx, cancel := context.WithCancel(s.t.Context())
 	for _, r := range readers {
 		o := &gapsOutput{gapsReader: r, records: map[string][]string{}}
 		outputs = append(outputs, o)
 		running.Go(func() { o.run(ctx, job) })
 	}
+	return outputs, func() {
+		cancel()
+		running.Wait()
+	}
+}
+
+// checkReaders lets the readers read a topic to its end and wait there, and then writes to each partition.
+func (s *gapsSite) checkReaders(topic string, partitions []gapsPartition, readers []gapsReader) {
+	s.checkLoaders(topic, partitions)
+	outputs, stop := s.startReaders(topic, partitions, readers)
+	defer stop()
 	awaitRecords(s.t, outputs, partitions)
 	outputs = slices.DeleteFunc(outputs, func(o *gapsOutput) bool { return o.exits })
 	if s.t.Failed() || len(outputs) == 0 {
@@ -120,13 +128,7 @@ func (s *gapsSite) checkReaders(topic string, partitions []gapsPartition, reader
 		// kafka-go has a fetch for each partition.
 		s.checkIdle(len(readers) + 2*len(partitions))
 	}
-	for number := range partitions {
-		offsets := s.write(topic, number, 1)
-		if p := partitions[number]; offsets[0] < p.start {
-			s.t.Fatalf("%s: the new record has offset %d, so a reader at %d skips it", p.name, offsets[0], p.start)
-		}
-		partitions[number].offsets = append(slices.Clone(partitions[number].offsets), offsets...)
-	}
+	s.addRecords(topic, partitions)
 	awaitRecords(s.t, outputs, partitions)
 }
 

@@ -21,6 +21,8 @@ import (
 const (
 	// gapsFetchWait is how long the readers let a fetch wait. It is the default of most clients.
 	gapsFetchWait = 500 * time.Millisecond
+	// kafkaGoWait makes kafka-go's fetches wait for a second. It gives up on a response after the whole time.
+	kafkaGoWait = 2 * time.Second
 	// gapsGroup has committed the start offsets of the readers.
 	gapsGroup = "billing"
 )
@@ -123,7 +125,7 @@ func (j gapsJob) eachPartition(read func(partition int, start int64) error) (err
 
 func readGapsByKafkaGo(ctx context.Context, job gapsJob) error {
 	return job.eachPartition(func(partition int, start int64) error {
-		r := kafka.NewReader(kafka.ReaderConfig{Brokers: []string{job.bootstrap}, Topic: job.topic, Partition: partition, MaxWait: gapsFetchWait})
+		r := kafka.NewReader(kafka.ReaderConfig{Brokers: []string{job.bootstrap}, Topic: job.topic, Partition: partition, MaxWait: kafkaGoWait})
 		if err := r.SetOffset(start); err != nil {
 			return errors.Join(err, r.Close())
 		}
@@ -132,7 +134,7 @@ func readGapsByKafkaGo(ctx context.Context, job gapsJob) error {
 }
 
 func readGapsByKafkaGoGroup(ctx context.Context, job gapsJob) error {
-	return printKafkaGo(ctx, job, kafka.NewReader(kafka.ReaderConfig{Brokers: []string{job.bootstrap}, Topic: job.topic, GroupID: gapsGroup, MaxWait: gapsFetchWait}))
+	return printKafkaGo(ctx, job, kafka.NewReader(kafka.ReaderConfig{Brokers: []string{job.bootstrap}, Topic: job.topic, GroupID: gapsGroup, MaxWait: kafkaGoWait}))
 }
 
 func printKafkaGo(ctx context.Context, job gapsJob, r *kafka.Reader) error {

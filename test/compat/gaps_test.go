@@ -2,6 +2,7 @@ package compat
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -25,7 +26,11 @@ type gapsPartition struct {
 	restoredLog
 	name  string
 	start int64
+	// added has the offsets of the records after the restore, whose value is addedValue.
+	added []int64
 }
+
+const addedValue = "added"
 
 // lines returns what a reader must print.
 func (p gapsPartition) lines(number int, fromStart bool) (lines []string) {
@@ -33,6 +38,9 @@ func (p gapsPartition) lines(number int, fromStart bool) (lines []string) {
 		if fromStart || offset >= p.start {
 			lines = append(lines, fmt.Sprintf("%d %d %[2]d", number, offset))
 		}
+	}
+	for _, offset := range p.added {
+		lines = append(lines, fmt.Sprintf("%d %d %s", number, offset, addedValue))
 	}
 	return lines
 }
@@ -150,10 +158,11 @@ type gapsSite struct {
 	node   *kit.Node
 }
 
-func startGapsSite(t *testing.T) *gapsSite {
+func startGapsSite(t *testing.T, properties ...string) *gapsSite {
 	binary, err := kit.BuildBarnabas(t.TempDir())
 	noError(t, err)
-	return &gapsSite{t: t, binary: binary, node: startServer(t, nil, "group.initial.rebalance.delay.ms=0", "auto.create.topics.enable=false")}
+	properties = append(properties, "group.initial.rebalance.delay.ms=0", "auto.create.topics.enable=false")
+	return &gapsSite{t: t, binary: binary, node: startServer(t, nil, properties...)}
 }
 
 // connect returns a client that knows no earlier life of a topic.
@@ -163,7 +172,7 @@ func (s *gapsSite) connect() *kgo.Client {
 	return cl
 }
 
-// write appends records to a partition, and returns their offsets.
+// write appends records to a partition without a margin, and returns their offsets. Those are also their keys.
 func (s *gapsSite) write(topic string, partition, count int) (offsets []int64) {
 	cl := s.connect()
 	defer cl.Close()
@@ -171,18 +180,36 @@ func (s *gapsSite) write(topic string, partition, count int) (offsets []int64) {
 	ends, err := kadm.NewClient(cl).ListEndOffsets(ctx, topic)
 	noError(s.t, err)
 	noError(s.t, ends.Error())
-	first := s.gapsOf(cl, topic)[int32(partition)].Skip(kafka.Offset(ends[topic][int32(partition)].Offset))
 	var records []*kgo.Record
 	for i := range int64(count) {
-		offset := int64(first) + i
+		offset := ends[topic][int32(partition)].Offset + i
 		offsets = append(offsets, offset)
-		records = append(records, &kgo.Record{Topic: topic, Partition: int32(partition), Value: strconv.AppendInt(nil, offset, 10)})
+		text := strconv.AppendInt(nil, offset, 10)
+		records = append(records, &kgo.Record{Topic: topic, Partition: int32(partition), Key: text, Value: text})
 	}
 	noError(s.t, cl.ProduceSync(ctx, records...).FirstErr())
-	if records[0].Offset != offsets[0] {
-		s.t.Fatalf("the first record of partition %d has offset %d, want %d", partition, records[0].Offset, offsets[0])
-	}
 	return offsets
+}
+
+// addRecords writes a record to each restored partition. None may get an offset that a reader has passed.
+func (s *gapsSite) addRecords(topic string, partitions []gapsPartition) {
+	cl := s.connect()
+	defer cl.Close()
+	ends, err := kadm.NewClient(cl).ListEndOffsets(testwait.Context(s.t), topic)
+	noError(s.t, errors.Join(err, ends.Error()))
+	gaps := s.gapsOf(cl, topic)
+	for number, p := range partitions {
+		key := fmt.Append(nil, addedValue, len(p.added))
+		added, err := cl.ProduceSync(testwait.Context(s.t), &kgo.Record{Topic: topic, Partition: int32(number), Key: key, Value: []byte(addedValue)}).First()
+		noError(s.t, err)
+		if want := gaps[int32(number)].Skip(kafka.Offset(ends[topic][int32(number)].Offset)); added.Offset != int64(want) {
+			s.t.Fatalf("%s: the new record has offset %d, want %d", p.name, added.Offset, want)
+		}
+		if added.Offset < p.start {
+			s.t.Fatalf("%s: the new record has offset %d, so a reader at %d skips it", p.name, added.Offset, p.start)
+		}
+		partitions[number].added = append(p.added, added.Offset)
+	}
 }
 
 // gapsOf returns the offsets that a restore has left unused. They include those that the next record will skip.
@@ -223,13 +250,20 @@ func newGapsSource(t *testing.T) *gapsSource {
 }
 
 // backUp runs the backup until it has a complete point of the present state, and returns its number.
-func (s *gapsSource) backUp() (number string) {
-	since := time.Now().UTC().Format(time.RFC3339Nano)
+func (s *gapsSource) backUp() string {
+	since := time.Now()
 	backup, err := s.binary.StartService(s.t, s.t.TempDir(), "backup", "bootstrap.servers="+s.node.Address(), "store="+s.store)
 	noError(s.t, err)
-	testwait.NoError(s.t, "a restore point", func() error {
-		out, err := s.binary.Tool("cluster", "restore-points", "--from", s.store, "--since", since, "-o", "json")
-		noError(s.t, err)
+	number := awaitCompletePoint(s.t, s.binary, s.store, since)
+	noError(s.t, backup.Kill())
+	return number
+}
+
+// awaitCompletePoint returns the number of a complete restore point from a time on.
+func awaitCompletePoint(t *testing.T, binary *kit.Barnabas, store string, since time.Time) (number string) {
+	testwait.NoError(t, "a restore point", func() error {
+		out, err := binary.Tool("cluster", "restore-points", "--from", store, "--since", since.UTC().Format(time.RFC3339Nano), "-o", "json")
+		noError(t, err)
 		var listing struct {
 			Points []struct {
 				Number json.Number
@@ -243,7 +277,6 @@ func (s *gapsSource) backUp() (number string) {
 		}
 		return fmt.Errorf("no complete one: %s%s", out.Stdout, out.Stderr)
 	})
-	noError(s.t, backup.Kill())
 	return number
 }
 
