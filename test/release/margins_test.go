@@ -15,6 +15,9 @@ import (
 // recordedMargin is the number of offsets that the release has left unused at the end of each partition.
 const recordedMargin = 12_000
 
+// smallestDefaultMargin is the least that --offset-margin auto leaves unused.
+const smallestDefaultMargin = 1_000_000
+
 // recordMargins leaves a restore that has finished every topic but items.
 func recordMargins(t *testing.T, b *kit.Barnabas, r release, store backupStore) {
 	node := startNodeWithACLs(t, b)
@@ -50,10 +53,11 @@ func requireHeld(t *testing.T, node *kit.Node, topic string) {
 }
 
 // expectMargins writes a record after the margin of plain, which the release has finished, and of items, which the
-// tree has. The lag of a group that is before both margins must not count them.
+// tree has. That one is counted from the fourth item, which the backup knows by now. The lag of a group that is before
+// both margins must not count them.
 func expectMargins(t *testing.T, b *kit.Barnabas, node *kit.Node) {
 	cl := newClient(t, node.Address())
-	for topic, end := range map[string]int64{"plain": batches * recordsPerBatch, "items": 3} {
+	for topic, end := range map[string]int64{"plain": batches * recordsPerBatch, "items": 4} {
 		added, err := cl.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: []byte("new"), Timestamp: future}).First()
 		check(t, err)
 		if added.Offset != end+recordedMargin {

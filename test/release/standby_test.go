@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -27,7 +28,8 @@ func TestReleasedCopiesOfASourceContinue(t *testing.T) {
 			recordCopies(t, b, r)
 		}
 		for name, test := range map[string]func(*testing.T, *kit.Barnabas, release, backupStore){
-			"following": continueFollowing, "half promoted": finishPromotion, "margins": finishRestoreWithMargin,
+			"following": continueFollowing, "read and promoted without the store": readAndPromoteAlone,
+			"half promoted": finishPromotion, "margins": finishRestoreWithMargin,
 		} {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
@@ -133,8 +135,8 @@ func deleteACLsOf(t *testing.T, admin *kadm.Client, principal string) {
 }
 
 // follow starts a follower, and returns when it has applied the newest restore point.
-func follow(t *testing.T, b *kit.Barnabas, standby *kit.Node, store backupStore) *kit.Service {
-	follower, err := b.StartService(t, t.TempDir(), "standby", "bootstrap.servers="+standby.Address(), "store="+store.url(), "interval.ms=200")
+func follow(t *testing.T, b *kit.Barnabas, standby *kit.Node, store backupStore, properties ...string) *kit.Service {
+	follower, err := b.StartService(t, t.TempDir(), "standby", append(properties, "bootstrap.servers="+standby.Address(), "store="+store.url(), "interval.ms=200")...)
 	check(t, err)
 	testwait.NoError(t, "the newest restore point on the standby", func() error {
 		var status struct{ NewestPoint, AppliedPoint struct{ Number int64 } }
@@ -195,6 +197,32 @@ func continueFollowing(t *testing.T, b *kit.Barnabas, r release, store backupSto
 	expectValues(t, standby, "gone", "only on the standby")
 	expectValues(t, standby, "items", items(1, 4)...)
 	expectCopy(t, standby, r.file("standby.txt"))
+}
+
+// readAndPromoteAlone requires that the release's standby serves its records and its groups' offsets once the follower
+// has applied a point, and that it then needs no store. The result must be that of the release's promotion.
+func readAndPromoteAlone(t *testing.T, b *kit.Barnabas, r release, store backupStore) {
+	standby := openNodeWithACLs(t, b, r.file("standby.tar.gz"))
+	follower := follow(t, b, standby, store, "read.without.acls=true") // No ACL of the source names items.
+	expectValues(t, standby, "items", items(1, 4)...)
+	requireHeld(t, standby, "items")
+	cl := newClient(t, standby.Address())
+	testwait.Equal(t, "the offset of billing", 1, func() int64 {
+		offsets, _ := kadm.NewClient(cl).FetchOffsets(t.Context(), "billing") // It has none after an error.
+		return offsets["items"][0].At
+	})
+	check(t, follower.Stop())
+	check(t, os.RemoveAll(store.dir))
+
+	promote := []string{b.Binary, "cluster", "promote", "--bootstrap-server", standby.Address(), "--execute"}
+	execute(t, standby.Dir, append(promote, "--deleted", "--topic", "gone")...)
+	execute(t, standby.Dir, append(promote, "--source-lost")...)
+	expectCopy(t, standby, r.file("standby.txt"))
+	added, err := cl.ProduceSync(t.Context(), &kgo.Record{Topic: "items", Value: []byte("new"), Timestamp: future}).First()
+	check(t, err)
+	if added.Offset < 4+smallestDefaultMargin {
+		t.Errorf("a new record has offset %d, which the source may have issued", added.Offset)
+	}
 }
 
 // finishPromotion repeats the release's command. The promotion must keep its restore point and its margins.
