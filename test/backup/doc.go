@@ -21,8 +21,10 @@
 //	go test -v -run Copiers . -long                                   25 transactions a second
 //	go test -v -run Copiers . -long -rate 200 -libraries librdkafka   as many as the machine allows
 //
-// Two long tests run "barnabas standby". In the first, the nodes of both clusters, the backup and the follower are
-// killed, and the promoted standby must equal a restore. The second watches the standby's disk for twenty retention periods.
+// Two tests run "barnabas standby". In the first, the nodes of both clusters, the backup and the follower are
+// killed, and the promoted standby must equal a restore. The seed decides whether the promotion has the follower, the
+// store or both. The old cluster then returns, and "cluster lost-records" must save exactly what the standby lacks.
+// Without -long it has one node on each side, and no store. The second watches the standby's disk for twenty retention periods.
 //
 //	go test -v -run PromotionAfterADisaster . -long
 //	go test -v -run StandbyDisk . -long
@@ -31,6 +33,13 @@
 // docs/operate/standby.md. Without -long it has one node on each side, and asserts no duration:
 //
 //	go test -v -run PlannedMove . -long   three nodes, two sizes of the data, and a pause of at most 30 seconds
+//
+// The move and the disaster with a standby have further clients:
+//
+//   - a group with auto.offset.reset=latest, which has never committed one of its partitions
+//   - a reader that stores its offsets and their leader epochs outside Kafka
+//   - idempotent producers that are not restarted, beside new ones
+//   - in the move, a producer that writes every 15 seconds. The long form stops it first, and in a third move forgets it.
 //
 // -seed repeats the faults, but not their timing. -keep DIR leaves the logs and the store.
 //
@@ -52,4 +61,10 @@
 //	standby_disk_test.go    the standby's disk, and the follower's memory, state and requests
 //	move_test.go          a planned move to a standby
 //	move_check_test.go    compares the two clusters of a move
+//	logins_test.go        the users of a move that are no super users
+//	slow_producer_test.go     the producer that writes every 15 seconds
+//	lasting_producers_test.go the producers that keep their ids
+//	latest_group_test.go      the group with auto.offset.reset=latest
+//	epoch_reader_test.go      the reader that stores leader epochs
+//	lost_records_test.go      compares the saved records with the old cluster
 package backup

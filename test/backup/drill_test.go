@@ -72,6 +72,8 @@ type settings struct {
 	longestPause time.Duration
 	// nodeProperties are further lines for every node.
 	nodeProperties []string
+	// logins gives every broker a second listener, with SASL.
+	logins bool
 }
 
 // drill is what outlasts the loss of a site.
@@ -183,13 +185,20 @@ func (d *drill) killBackup() {
 
 // destroySource returns a time at which no node ran any more.
 func (d *drill) destroySource() time.Time {
+	disaster := d.loseSource()
+	d.source.destroy()
+	return disaster
+}
+
+// loseSource is destroySource, but keeps the disks.
+func (d *drill) loseSource() time.Time {
 	check(d.t, d.backup.Kill())
 	check(d.t, d.source.cluster.Crashed())
 	check(d.t, d.source.cluster.Kill())
 	disaster := time.Now()
-	d.source.destroy()
+	d.source.kill()
 	d.load.kill()
-	d.t.Logf("%s all disks are lost", clock(disaster))
+	d.t.Logf("%s the source is lost", clock(disaster))
 	return disaster
 }
 
@@ -209,10 +218,10 @@ func (d *drill) restoreAndContinue() time.Time {
 }
 
 // continueApplications gives the applications more input, and checks their results when they have read all.
-func (s *site) continueApplications(restored *snapshot) {
+func (s *site) continueApplications(restored *snapshot) *snapshot {
 	s.startApplications()
 	l := s.startLoad()
-	s.finishApplications(l, restored)
+	return s.finishApplications(l, restored)
 }
 
 // finishApplications ends the input when all applications have made progress, and returns their checked results.

@@ -44,7 +44,7 @@ func (s *site) readOffsets() (found clusterOffsets) {
 	return found
 }
 
-// byPartition omits the only topic that a standby has and its source has not.
+// byPartition omits the topics that a standby has and its source has not.
 func byPartition(listed kadm.ListedOffsets) map[partition]int64 {
 	offsets := map[partition]int64{}
 	listed.Each(func(o kadm.ListedOffset) {
@@ -127,6 +127,16 @@ func checkNoRepeats(final *snapshot) error {
 	}
 	if records, lines := int64(len(final.records[plainConnector])), final.linesRead(plainConnector); records != lines {
 		return fmt.Errorf("the plain connector has written %d records for %d lines", records, lines)
+	}
+	return nil
+}
+
+// checkNoGap requires that the first new line of each partition has the offset after the source's last one.
+func checkNoGap(source, final *snapshot) error {
+	for p, end := range source.ends {
+		if added := final.offsetsFrom(p, end); p.topic == linesTopic && len(added) > 0 && added[0] != end {
+			return fmt.Errorf("%s continues at offset %d, and the source ends at %d", p, added[0], end)
+		}
 	}
 	return nil
 }

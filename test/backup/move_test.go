@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"barnabas/test/kit"
@@ -33,16 +34,17 @@ const (
 
 func TestPlannedMove(t *testing.T) {
 	if !*long {
-		newMove(t, 1, 1).run()
+		newMove(t, 1, 1).run((*move).cutOffSlowProducer)
 		return
 	}
 	for _, topics := range []int{*moveTopics, 10 * *moveTopics} {
 		t.Run(fmt.Sprint(topics*archiveRecords*archiveRecordBytes/1_000_000, "MB"), func(t *testing.T) {
-			if pause := newMove(t, 3, topics).run(); pause > maxPause {
+			if pause := newMove(t, 3, topics).run((*move).stopSlowProducerFirst); pause > maxPause {
 				t.Errorf("nothing was written for %v, which is more than %v", pause, maxPause)
 			}
 		})
 	}
+	t.Run("forgotten producer", func(t *testing.T) { newMove(t, 1, 1).run((*move).forgetSlowProducer) })
 }
 
 // move is a drill whose source is Apache Kafka, and whose target is a standby.
@@ -54,17 +56,19 @@ type move struct {
 	archives []string
 	// pipelines are those that run on the source.
 	pipelines []pipeline
+	slow      *slowProducer
 }
 
 func newMove(t *testing.T, nodes, archives int) *move {
-	m := &move{drill: newDrill(t, settings{nodes: nodes, interval: 5 * time.Second})}
+	m := &move{drill: newDrill(t, settings{nodes: nodes, interval: 5 * time.Second, logins: true})}
 	installed, err := kit.InstallApache()
 	check(t, err)
 	installed.JVM = []string{"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"}
-	// The authorizer refuses no client of the test. It is there so that the pause includes --deny-writes.
+	// The authorizer restricts only the slow producer and the promotion.
 	m.nodeProperties = []string{"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS"}
 	m.source = m.startSite(installed, nodes)
 	m.target = m.startSite(m.binary, nodes)
+	m.source.allow(operatorUser, kadm.NewACLs().Clusters().Topics("*").Groups("*").TransactionalIDs("*").Operations(kadm.OpAll))
 	for i := range archives {
 		m.archives = append(m.archives, fmt.Sprint("archive-", i))
 	}
@@ -72,19 +76,29 @@ func newMove(t *testing.T, nodes, archives int) *move {
 }
 
 // run moves the applications and checks their results. It returns the pause of the writes.
-func (m *move) run() time.Duration {
+// switchOver starts the promotion, and stops the clients.
+func (m *move) run(switchOver func(*move) *program) time.Duration {
+	lasting := m.source.startLastingProducers()
+	m.slow = m.source.startSlowProducer()
+	m.source.writeOldEvents()
+	m.source.startLatestGroup()
 	m.writeArchives()
 	m.startSourceApplications()
+	reader := m.load.startEpochReader()
+	early := reader.awaitAdvance(m.source)
 	m.startStandby()
 	m.source.awaitProgress()
+	lasting.takeUnusedIDs()
 
-	promotion := m.startPromotion()
-	m.stopSourceApplications()
+	promotion := switchOver(m)
 	stopped := time.Now()
 	m.awaitPromotion(promotion)
 	promoted := time.Now()
 	found := m.target.readOffsets()
-	check(m.t, compareOffsets(m.source.readOffsets(), found))
+	if err := compareOffsets(m.source.readOffsets(), found); err != nil {
+		m.t.Error(err)
+	}
+	resumed := m.target.resumeReader(reader.stored())
 
 	// The Streams application keeps its local state, and the workers find their connectors in their topics.
 	check(m.t, os.Rename(m.source.stateDir(), m.target.stateDir()))
@@ -106,10 +120,42 @@ func (m *move) run() time.Duration {
 
 	before, err := m.source.readAll()
 	check(m.t, err)
-	check(m.t, checkNoRepeats(m.target.finishApplications(l, before)))
+	final := m.target.finishApplications(l, before)
+	check(m.t, errors.Join(checkNoRepeats(final), checkNoGap(before, final)))
 	m.finishPipelines(pipelines)
+	m.target.checkResumedReaders(before, final, resumed, m.target.resumeReader(early), m.target.resumeReader(reader.stored()))
+	m.target.checkLatestGroup()
+	lasting.continueIn(m.target)
+	m.slow.continueIn(m.target)
 	m.compareTopics(found)
 	return first.Sub(last)
+}
+
+// stopSlowProducerFirst gives the slow producer's topic its silence while the other applications still run.
+func (m *move) stopSlowProducerFirst() *program {
+	promotion := m.startPromotion()
+	m.slow.stop()
+	time.Sleep(2 * slowPause)
+	m.stopSourceApplications()
+	return promotion
+}
+
+// forgetSlowProducer leaves the slow producer running. The promotion must wait for it, and name its topic.
+func (m *move) forgetSlowProducer() *program {
+	promotion := m.startPromotion()
+	m.stopSourceApplications()
+	m.slow.awaitRecords(3)
+	check(m.t, promotion.crashed())
+	m.awaitReport(promotion, readingsTopic)
+	m.slow.stop()
+	return promotion
+}
+
+// cutOffSlowProducer leaves the slow producer running, and has the promotion deny its writes after a short silence.
+func (m *move) cutOffSlowProducer() *program {
+	promotion := m.startPromotion("--idle-time", "3s")
+	m.stopSourceApplications()
+	return promotion
 }
 
 func between(from, to time.Time) time.Duration { return to.Sub(from).Round(100 * time.Millisecond) }
@@ -179,18 +225,24 @@ func (m *move) awaitStandby(until time.Time) {
 }
 
 // startPromotion returns when the promotion waits for the applications.
-func (m *move) startPromotion() *program {
-	promotion := m.target.startProgram("promotion", []string{m.binary.Binary, "cluster", "promote", "--bootstrap-server", m.target.cluster.Bootstrap(),
-		"--from", m.follower.Properties(), "--source", m.source.cluster.Bootstrap(), "--deny-writes", "--execute"})
-	m.source.await("the promotion's first report", func() error {
+func (m *move) startPromotion(options ...string) *program {
+	promotion := m.target.startProgram("promotion", append([]string{m.binary.Binary, "cluster", "promote", "--bootstrap-server", m.target.cluster.Bootstrap(),
+		"--from", m.follower.Properties(), "--source", strings.Join(m.source.loginAddresses, ","), "--source-config", m.source.writeLogin(operatorUser),
+		"--execute"}, options...))
+	m.awaitReport(promotion, "Waiting for the members of these groups")
+	return promotion
+}
+
+// awaitReport waits until the running promotion has printed a text.
+func (m *move) awaitReport(promotion *program, text string) {
+	check(m.t, m.source.cluster.Await("the promotion's report", func() error {
 		check(m.t, promotion.crashed())
 		log, err := os.ReadFile(promotion.stderr)
-		if err == nil && !strings.Contains(string(log), "Waiting for the members of these groups") {
+		if err == nil && !strings.Contains(string(log), text) {
 			return fmt.Errorf("it has printed %q", log)
 		}
 		return err
-	})
-	return promotion
+	}))
 }
 
 // stopSourceApplications stops the readers, then the producers, and then the registry.

@@ -30,7 +30,13 @@ var groupAhead = regexp.MustCompile(`had read records of topic .* that are not r
 // runTool runs a subcommand of cluster on the backup, and decodes its output. It returns the exit code, which is 0 or 2.
 func (d *drill) runTool(result any, command string, args ...string) int {
 	d.t.Helper()
-	out, err := d.binary.Tool(append([]string{"cluster", command, "--from", d.backup.Properties(), "-o", "json"}, args...)...)
+	return d.runCommand(result, command, append(args, "--from", d.backup.Properties())...)
+}
+
+// runCommand is runTool without the backup.
+func (d *drill) runCommand(result any, command string, args ...string) int {
+	d.t.Helper()
+	out, err := d.binary.Tool(append([]string{"cluster", command, "-o", "json"}, args...)...)
 	check(d.t, err)
 	if err := json.Unmarshal([]byte(out.Stdout), result); err != nil || (out.Exit != 0 && out.Exit != 2) {
 		d.t.Fatalf("cluster %s %v: exit code %d, %v\n%s%s", command, args, out.Exit, err, out.Stdout, out.Stderr)

@@ -56,8 +56,11 @@ func check(t *testing.T, err error) {
 type site struct {
 	*drill
 	dir     string
+	id      string
 	cluster *kit.Cluster
 	client  *kgo.Client
+	// loginAddresses are those of the listeners with SASL.
+	loginAddresses []string
 
 	registry *kit.Service
 	workers  []*kit.Worker
@@ -70,13 +73,16 @@ type site struct {
 // startSite starts an empty cluster with an id of its own.
 func (d *drill) startSite(server kit.Server, nodes int) *site {
 	d.sites++
-	s := &site{drill: d, dir: filepath.Join(d.dir, fmt.Sprint("site-", d.sites))}
+	s := &site{drill: d, dir: filepath.Join(d.dir, fmt.Sprint("site-", d.sites)), id: fmt.Sprintf("drill%016dA", d.sites)}
 	var err error
-	s.cluster, err = kit.NewCluster(server, s.dir, kit.ClusterOptions{Combined: nodes, ID: fmt.Sprintf("drill%016dA", d.sites), Properties: append([]string{
+	s.cluster, err = kit.NewCluster(server, s.dir, kit.ClusterOptions{Combined: nodes, ID: s.id, Properties: append([]string{
 		fmt.Sprint("default.replication.factor=", nodes), fmt.Sprint("min.insync.replicas=", max(1, nodes-1)),
 		"offsets.topic.num.partitions=5", "transaction.state.log.num.partitions=5"}, d.nodeProperties...)})
 	check(d.t, err)
 	s.cluster.EndWith(d.t)
+	if d.logins {
+		s.addLoginListeners()
+	}
 	check(d.t, s.cluster.Start())
 	s.client, err = s.newClient(d.t.Context())
 	check(d.t, err)
@@ -203,8 +209,8 @@ func (s *site) awaitProgress() {
 	})
 }
 
-// destroy kills all processes and deletes their data. It keeps their logs.
-func (s *site) destroy() {
+// kill ends all processes.
+func (s *site) kill() {
 	check(s.t, errors.Join(s.cluster.Crashed(), s.cluster.Kill()))
 	if s.registry != nil {
 		s.killStreams()
@@ -213,6 +219,11 @@ func (s *site) destroy() {
 	for _, worker := range s.workers {
 		check(s.t, worker.Kill())
 	}
+}
+
+// destroy kills all processes and deletes their data. It keeps their logs.
+func (s *site) destroy() {
+	s.kill()
 	for _, node := range s.cluster.Nodes {
 		check(s.t, os.RemoveAll(node.DataDir()))
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -25,6 +26,11 @@ type record struct {
 	offset, timestamp int64
 	key, value        string
 	headers           string
+}
+
+func recordOf(r *kgo.Record) record {
+	return record{partition: partition{topic: r.Topic, index: r.Partition}, offset: r.Offset, timestamp: r.Timestamp.UnixMilli(),
+		key: string(r.Key), value: string(r.Value), headers: fmt.Sprint(r.Headers)}
 }
 
 func (r record) String() string { return fmt.Sprintf("offset %d of %s", r.offset, r.partition) }
@@ -110,9 +116,7 @@ func (l logReader) read(ctx context.Context, offset int64, to *snapshot) error {
 		options := kgo.ProcessFetchPartitionOpts{Offset: offset, IsolationLevel: kgo.ReadCommitted(), Topic: l.partition.topic, Partition: l.partition.index}
 		fetched, next := kgo.ProcessFetchPartition(options, response, kgo.DefaultDecompressor(), nil)
 		for _, r := range fetched.Records {
-			to.records[r.Topic] = append(to.records[r.Topic],
-				record{partition: l.partition, offset: r.Offset, timestamp: r.Timestamp.UnixMilli(), key: string(r.Key), value: string(r.Value),
-					headers: fmt.Sprint(r.Headers)})
+			to.records[r.Topic] = append(to.records[r.Topic], recordOf(r))
 		}
 		if fetched.Err != nil || next >= end {
 			return fetched.Err
@@ -175,4 +179,32 @@ func (s *snapshot) progress() map[string]int64 {
 // consumed reports whether a group has committed an offset past a record.
 func (s *snapshot) consumed(group string, r record) bool {
 	return r.offset < s.committed[group][r.partition]
+}
+
+// offsetsFrom returns the offsets of a partition's records, from an offset on.
+func (s *snapshot) offsetsFrom(p partition, first int64) (offsets []int64) {
+	for _, r := range s.records[p.topic] {
+		if r.partition == p && r.offset >= first {
+			offsets = append(offsets, r.offset)
+		}
+	}
+	return offsets
+}
+
+// topics returns the names of the topics that were read, in order.
+func (s *snapshot) topics() (names []string) {
+	for p := range s.ends {
+		names = append(names, p.topic)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// snapshotOf returns a partition with records at some offsets, for the tests of the checks.
+func snapshotOf(p partition, offsets ...int64) *snapshot {
+	s := &snapshot{records: map[string][]record{}, ends: map[partition]int64{p: slices.Max(offsets) + 1}}
+	for _, offset := range offsets {
+		s.records[p.topic] = append(s.records[p.topic], record{partition: p, offset: offset})
+	}
+	return s
 }

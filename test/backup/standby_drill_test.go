@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -31,7 +33,16 @@ const (
 
 func TestPromotionAfterADisasterEqualsARestore(t *testing.T) {
 	if !*long {
-		t.Skip("it takes minutes; use -long")
+		d := newStandbyDrill(t, settings{nodes: 1, interval: 200 * time.Millisecond})
+		store := filepath.Join(d.dir, "store")
+		check(t, os.Mkdir(store, 0o755))
+		d.startAll([]string{"store=file://" + store}, []string{"interval.ms=200"}, []string{"interval.ms=50"})
+		d.changeSource(0)
+		d.killBackup() // A new process reads the ACLs and quotas at once.
+		d.awaitStandby()
+		d.loseLastRecords()
+		d.checkPromotion(d.promoteWithoutStore)
+		return
 	}
 	t.Run("default settings", func(t *testing.T) { runStandbyDrill(t, 5*time.Second, nil, nil) })
 	// With the defaults, both services mostly wait, so few kills hit a round.
@@ -42,38 +53,75 @@ func TestPromotionAfterADisasterEqualsARestore(t *testing.T) {
 
 // runStandbyDrill paces the applications by an interval, and gives further properties to the two services.
 func runStandbyDrill(t *testing.T, interval time.Duration, ofBackup, ofFollower []string) {
-	d := &standbyDrill{drill: newDrill(t, settings{nodes: 3, kills: *kills, interval: interval, longestPause: 5 * time.Second,
-		nodeProperties: []string{"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS",
-			"log.cleaner.backoff.ms=1000", "log.initial.task.delay.ms=1000"}})}
+	d := newStandbyDrill(t, settings{nodes: 3, kills: *kills, interval: interval, longestPause: 5 * time.Second})
 	minio, err := kit.StartMinIO(t, d.dir, "backups")
 	check(t, err)
-	store := minio.BackupStore("backups", "drill")
-	d.start(d.binary, slices.Concat(store, ofBackup)...)
-	d.startChurn()
-	d.startStandby(slices.Concat(store, ofFollower)...)
-	d.awaitStandby()
+	d.startAll(minio.BackupStore("backups", "drill"), ofBackup, ofFollower)
 	d.watchLag()
 	d.injectAllKills()
 	// In half of the seeds the follower is down and behind, so the promotion loads the rest.
-	followerIsDown := *seed%2 == 1
-	if followerIsDown {
+	promote := d.promoteWithStore
+	switch *seed % 4 {
+	case 1, 3:
 		check(t, d.follower.Kill())
 		d.awaitProtection(d.source)
+		promote = d.promoteWithoutFollower
+	case 2:
+		promote = d.promoteWithoutStore
 	}
 	d.pause()
-	disaster := d.destroySource()
+	d.disaster = d.loseSource()
 	d.checkLag()
+	d.checkPromotion(promote)
+}
 
-	planned := d.promoteLost()
-	if followerIsDown {
-		check(t, d.follower.Launch())
-	}
+func newStandbyDrill(t *testing.T, s settings) *standbyDrill {
+	s.nodeProperties = []string{"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS",
+		"log.cleaner.backoff.ms=1000", "log.initial.task.delay.ms=1000"}
+	return &standbyDrill{drill: newDrill(t, s)}
+}
+
+// startAll starts both clusters, the services and the applications. It returns when the standby has caught up.
+func (d *standbyDrill) startAll(store, ofBackup, ofFollower []string) {
+	d.start(d.binary, slices.Concat(store, ofBackup)...)
+	d.reader = d.load.startEpochReader()
+	d.early = d.reader.awaitAdvance(d.source)
+	d.lasting = d.source.startLastingProducers()
+	d.lasting.takeUnusedIDs()
+	d.source.writeOldEvents()
+	d.awaitProtection(d.source) // The group can have missed what is newer than the point before its first commit.
+	d.source.startLatestGroup()
+	d.startChurn()
+	d.startStandby(slices.Concat(store, ofFollower)...)
+	d.awaitStandby()
+}
+
+// loseLastRecords loses the source when it has acknowledged records that the backup lacks, and they have been read.
+func (d *standbyDrill) loseLastRecords() {
+	check(d.t, d.backup.Kill())
+	killed := time.Now()
+	d.source.awaitProgress()
+	d.reader.awaitAdvance(d.source)
+	d.disaster = d.loseSource()
+	d.downtime = append(d.downtime, period{from: killed, to: d.disaster})
+}
+
+// checkPromotion compares the result of a promotion with a restore and with the old cluster, and lets the clients continue.
+func (d *standbyDrill) checkPromotion(promote func() plan) {
+	planned := promote()
 	d.awaitFollowerStopped()
 	promoted := d.standby.readContents()
-	check(t, checkCut(promoted.snapshot, d.ledger, planned.CompleteUpTo))
+	check(d.t, checkCut(promoted.snapshot, d.ledger, planned.CompleteUpTo))
 	d.compareWithRestore(promoted, planned)
-	d.checkPromotedLoss(promoted.snapshot, disaster)
-	d.standby.continueApplications(promoted.snapshot)
+	d.checkPromotedLoss(promoted.snapshot)
+
+	resumed := d.standby.resumeReader(d.reader.stored())
+	final := d.standby.continueApplications(promoted.snapshot)
+	d.standby.checkResumedReaders(promoted.snapshot, final, resumed, d.standby.resumeReader(d.early), d.standby.resumeReader(d.reader.stored()))
+	d.standby.checkLatestGroup()
+	d.lasting.continueIn(d.standby)
+	old := d.checkLostRecords(promoted.snapshot)
+	check(d.t, checkOffsetsAreNew(old, promoted.snapshot, final))
 }
 
 // standbyDrill is a drill with a second cluster that follows the backup.
@@ -85,6 +133,12 @@ type standbyDrill struct {
 	followerDowntime []period
 	// lags are the periods that the standby lacked just before it advanced. A watcher owns them until the load ends.
 	lags []period
+
+	reader *epochReader
+	// early are the reader's positions before the standby began.
+	early    storedPositions
+	lasting  *lastingProducers
+	disaster time.Time
 }
 
 // startStandby starts an empty cluster, and its follower with further properties.
@@ -98,6 +152,7 @@ func (d *standbyDrill) startStandby(properties ...string) {
 // followerReport is a part of the follower's /status.
 type followerReport struct {
 	Phase        string
+	AppliedPoint point
 	CompleteUpTo time.Time
 	Problems     []json.RawMessage
 }
@@ -264,15 +319,42 @@ func (d *standbyDrill) checkLag() {
 		whole.Seconds(), running.Seconds(), readable.Seconds())
 }
 
+func (d *standbyDrill) promoteWithStore() plan { return d.promoteLost("--from", d.backup.Properties()) }
+
+// promoteWithoutFollower starts the follower, which is down, only after the promotion.
+func (d *standbyDrill) promoteWithoutFollower() plan {
+	planned := d.promoteWithStore()
+	check(d.t, d.follower.Launch())
+	return planned
+}
+
+// promoteWithoutStore first lets the follower apply the last point. It names the cluster, and so does not wait for another.
+func (d *standbyDrill) promoteWithoutStore() plan {
+	all := d.listPoints(d.running)
+	newest := all[len(all)-1]
+	d.standby.await("the last point on the standby", func() error {
+		report, err := d.followerReport()
+		if err == nil && report.AppliedPoint.Number != newest.Number {
+			err = fmt.Errorf("it has point %d, and the problems %s", report.AppliedPoint.Number, report.Problems)
+		}
+		return err
+	})
+	var comparison any
+	if exit := d.runTool(&comparison, "verify-standby", "--bootstrap-server", d.standby.cluster.Bootstrap()); exit != 0 && len(newest.Lacks) == 0 {
+		d.t.Errorf("verify-standby has the exit code %d: %v", exit, comparison)
+	}
+	return d.promoteLost("--confirm-cluster", d.standby.id)
+}
+
 // promoteLost promotes the whole standby, and returns the plan of its restore.
-func (d *standbyDrill) promoteLost() plan {
+func (d *standbyDrill) promoteLost(options ...string) plan {
 	var report struct {
 		Finished bool
 		Restores []plan
 		Losses   []string
 	}
 	began := time.Now()
-	exit := d.runTool(&report, "promote", "--bootstrap-server", d.standby.cluster.Bootstrap(), "--source-lost", "--execute")
+	exit := d.runCommand(&report, "promote", append(options, "--bootstrap-server", d.standby.cluster.Bootstrap(), "--source-lost", "--execute")...)
 	if !report.Finished || len(report.Restores) != 1 || (exit == 2) != (len(report.Losses) > 0) {
 		d.t.Fatalf("the promotion has the exit code %d and the report %+v", exit, report)
 	}
@@ -310,13 +392,13 @@ func (d *standbyDrill) compareWithRestore(promoted *contents, promotion plan) {
 }
 
 // checkPromotedLoss compares the time from the oldest lost record to the disaster with the promise.
-func (d *standbyDrill) checkPromotedLoss(promoted *snapshot, disaster time.Time) {
+func (d *standbyDrill) checkPromotedLoss(promoted *snapshot) {
 	count, oldest := d.ledger.writeOff(promoted)
 	if count == 0 {
 		d.t.Log("the promoted cluster lacks no acknowledged record")
 		return
 	}
-	window := period{from: oldest, to: disaster}.without(slices.Concat(d.downtime, d.followerDowntime))
+	window := period{from: oldest, to: d.disaster}.without(slices.Concat(d.downtime, d.followerDowntime))
 	d.t.Logf("the promoted cluster lacks %d acknowledged records of the last %.1f s, without the services' downtime", count, window.Seconds())
 	if window > promisedStandbyWindow {
 		d.t.Errorf("the loss exceeds %v", promisedStandbyWindow)
