@@ -30,6 +30,7 @@ func must[T any](value T, err error) T {
 type fact struct {
 	log        *modelLog
 	offset     kafka.Offset
+	epoch      kafka.LeaderEpoch
 	key, value []byte
 	written    time.Time
 	// txn is nil outside a transaction. truncated is when the log lost it, and reopened when it lost its marker.
@@ -170,6 +171,7 @@ func (c *modelCluster) write(l *modelLog, t *txn, facts ...*fact) *fact {
 	for i, f := range facts {
 		f.log = l
 		f.offset = b.base + kafka.Offset(i)
+		f.epoch = b.epoch
 		f.written = b.written
 		f.txn = t
 	}

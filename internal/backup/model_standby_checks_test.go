@@ -19,7 +19,8 @@ import (
 // followedTopic is a held topic of the standby.
 type followedTopic struct {
 	inspect.Topic
-	source state.ID
+	source   state.ID
+	readable bool
 	// hasRecords is set if an import into it has been seen.
 	hasRecords bool
 }
@@ -34,7 +35,7 @@ func (m *standbyModel) readFollowed() map[string]followedTopic {
 	followed := map[string]followedTopic{}
 	for name, config := range configs {
 		if source, is := config.FollowedTopic(); is {
-			followed[name] = followedTopic{Topic: topics[name], source: state.ID(source)}
+			followed[name] = followedTopic{Topic: topics[name], source: state.ID(source), readable: inspect.IsTrue(config.Own[kafka.RestoreReadableKey])}
 		}
 	}
 	return followed
@@ -177,7 +178,9 @@ func (m *standbyModel) heldRanges(partitions []kafka.TopicPartition) map[kafka.T
 	for _, p := range partitions {
 		nothing[client.TopicPartition{Topic: p.Topic, Partition: p.Partition}] = 0
 	}
-	starts := must(m.target.Admin.DeleteRecords(m.t.Context(), nothing))
+	admin := must(m.target.NewAdmin(client.Properties{"client.id": importer.ClientID}))
+	starts := must(admin.DeleteRecords(m.t.Context(), nothing))
+	check(m.t, admin.Close())
 	ranges := map[kafka.TopicPartition]inspect.Range{}
 	for p, end := range held.Ends() {
 		ranges[p] = inspect.Range{Start: starts[client.TopicPartition{Topic: p.Topic, Partition: p.Partition}], End: int64(end)}
@@ -305,6 +308,7 @@ func (m *standbyModel) checkPromoted(points map[string]int64, backupWentOn bool)
 		sources := map[string]state.ID{}
 		for name, got := range m.readContents(m.target, names) {
 			m.promoted[name] = got
+			m.noteOpened(point, name)
 			sources[name], _, _ = point.TopicNamed(name)
 			want := restored[name]
 			if backupWentOn {

@@ -26,10 +26,11 @@ var standbySeeds = flag.Int("standby-seeds", 0, "the number of random histories 
 
 // TestAPromotedStandbyEqualsARestore lets a node follow the backup of a random history, with pauses and crashes,
 // and promotes its topics at random points. A second node gets a restore of each promoted point.
+// Clients read the standby meanwhile. In every fifth history, the promotions have no store.
 func TestAPromotedStandbyEqualsARestore(t *testing.T) {
 	t.Parallel()
-	// In the last two, a renewed copy expires while the standby ends within it.
-	chosen := []int{0, 1, 2, 3, 6, 10}
+	// In 6 and 10, a renewed copy expires while the standby ends within it.
+	chosen := []int{0, 1, 2, 3, 4, 6, 9, 10}
 	if *standbySeeds > 0 {
 		chosen = nil
 	}
@@ -64,6 +65,12 @@ type standbyModel struct {
 	loads    map[state.PartitionID]*load
 	// promoted has what each promoted topic must stay. It is nil for one that was deleted afterwards.
 	promoted map[string]*topicContent
+	// opened has the source's logs of the promoted topics.
+	opened map[string][]openedLog
+	// withoutStore is set if a promotion uses only the standby whenever the follower has applied the whole point.
+	withoutStore bool
+	// follows counts the applied points, and reads those at which a client has read records.
+	follows, reads int
 	// ended is set once the whole cluster is promoted.
 	ended bool
 	// accounts has keys that are written and deleted once. aborter writes to it without ever committing.
@@ -79,6 +86,7 @@ func newStandbyModel(t *testing.T, seed int) *standbyModel {
 	m := &standbyModel{site: newSite(t, w.modelCluster), world: w, seen: map[int64]contents{},
 		choices: rand.New(rand.NewPCG(uint64(seed), 1)), target: connect(t, node), reference: connect(t, testnode.Start(t)),
 		followed: map[string]followedTopic{}, loads: map[state.PartitionID]*load{}, promoted: map[string]*topicContent{},
+		opened: map[string][]openedLog{}, withoutStore: seed%5 == 4,
 		deletedRetention: []time.Duration{30 * time.Hour, 3 * DefaultInterval}[seed%2], aborter: producer{id: 97, version: 2}}
 	m.writer = newWriterProcess(t, node, m.store)
 	t.Cleanup(m.stopFollower)
@@ -164,6 +172,10 @@ func (m *standbyModel) run(seed int) {
 	m.follow()
 	m.promoteDeleted()
 	m.checkNothingHasFollowed()
+	m.checkNewClients()
+	if m.reads == 0 {
+		m.t.Error("no client has read the standby")
+	}
 }
 
 // act is what happens to the standby after a round of the backup.
@@ -248,8 +260,8 @@ func (m *standbyModel) stopFollower() {
 	}
 }
 
-// follow applies the newest point, and checks the standby.
-func (m *standbyModel) follow() {
+// follow applies the newest point, and checks the standby. It reports whether the standby has all of the point.
+func (m *standbyModel) follow() (isApplied bool) {
 	point := m.openBackup().Newest()
 	var status standby.Status
 	m.afterCrash(func() (err error) {
@@ -266,7 +278,7 @@ func (m *standbyModel) follow() {
 		if status.Phase != standby.Promoted {
 			m.t.Fatalf("after the promotion of the cluster, the follower is %s", status.Phase)
 		}
-		return
+		return false
 	}
 	for _, failure := range status.Failures {
 		if !strings.Contains(failure, "waits to be loaded again") {
@@ -274,6 +286,11 @@ func (m *standbyModel) follow() {
 		}
 	}
 	m.checkFollowed(point, status)
+	if m.follows%4 == 0 {
+		m.readStandby(point, len(status.Failures) > 0)
+	}
+	m.follows++
+	return len(status.Failures) == 0
 }
 
 // afterCrash runs a step that must succeed. Only a late request of a crashed process may spoil its first attempt.
@@ -362,8 +379,12 @@ func (m *standbyModel) promote(s standby.Selection) {
 	if m.hasOnlyCopyOfADeletedTopic() {
 		m.follow()
 	}
+	needsStore := !m.withoutStore || !m.follow()
 	points := m.pointsOf(s)
 	o := standby.PromotionOptions{Cluster: m.writer.cluster, Backup: m.runner.Bucket, Selection: s, Progress: func(string, ...any) {}, Waiting: func([]string) {}}
+	if !needsStore {
+		o.Backup = nil
+	}
 	backupWentOn := false
 	if m.chance(2) {
 		backupWentOn = m.interruptPromotion(o)
