@@ -84,7 +84,7 @@ func TestAFailedRequestIsReportedOrRepeated(t *testing.T) {
 			return run
 		},
 	}}
-	requestfault.RequireRows(t, rows, Commands(), "restore-points", "verify-backup", "verify-remote")
+	requestfault.RequireRows(t, rows, Commands(), "lost-records", "restore-points", "verify-backup", "verify-remote", "verify-standby")
 	requestfault.Check(t, rows)
 }
 
