@@ -269,7 +269,7 @@ func TestAnInterruptedRestoreKeepsItsTime(t *testing.T) {
 	old.copyAll()
 	s := startSite(t)
 	for name, again := range map[string]string{"moved": " --at 10m", "omitted": ""} {
-		s.interruptRestore(3, restore.Options{Source: old.bucket(), Topics: []string{"orders"}, As: name, At: time.Now().Add(-30 * time.Minute)}, nil) // the step before its records
+		s.interruptBeforeRecords(restore.Options{Source: old.bucket(), Topics: []string{"orders"}, As: name, At: time.Now().Add(-30 * time.Minute)})
 		s.restore(old, "--topic orders --at 50m --as "+name, 1, "was restored to another time")
 		s.restore(old, "--topic orders --execute --as "+name+again, 0, "continues an earlier run", "An earlier run has restored up to")
 		s.wantRecords(name, "0:a 1:b")

@@ -178,7 +178,7 @@ func TestAnOffsetPastTheEndOfAHeldTopicIsReplaced(t *testing.T) {
 	s.commit("within", "orders", 1)
 	s.copyAll()
 	s.deleteTopic("orders")
-	s.interruptRestore(3, restore.Options{Source: s.bucket(), Topics: []string{"orders"}}, nil) // the step before its records
+	s.interruptBeforeRecords(restore.Options{Source: s.bucket(), Topics: []string{"orders"}})
 	s.commit("ahead", "orders", 5)
 	s.commit("within", "orders", 3)
 	s.restore(s, "--topic orders --execute", 0)
@@ -239,17 +239,20 @@ func TestAnInterruptedRestoreKeepsItsPoint(t *testing.T) {
 	old.write("b", "first")
 	first := old.copyAll()
 	s := startSite(t)
-	s.interruptRestore(3, restore.Options{Source: old.bucket(), Exclude: []string{"b"}}, nil) // the step before its records
+	s.interruptBeforeRecords(restore.Options{Source: old.bucket(), Exclude: []string{"b"}})
 	old.write("a", "second")
 	old.write("b", "second")
 	second := old.copyAll()
 	s.restore(old, fmt.Sprint("--generation ", second.Number), 1, fmt.Sprint("Use --generation ", first.Number))
 	s.restore(old, "--at 0s", 0, "An earlier run has used restore point")
-	s.restore(old, "--execute", 0, "An earlier run has used restore point")
+	s.restore(old, "--offset-margin 0 --execute", 0, "An earlier run has used restore point")
 	s.wantRecords("a", "0:first")
 	s.wantRecords("b", "0:first")
-	s.wantRange("b", 0, 2)
+	s.wantRange("b", 0, 1)
 	s.restore(old, "--execute", 0, "restored already")
+	// The offset of the later point's record stays unused.
+	s.write("b", "new")
+	s.wantRecords("b", "0:first 2:new")
 }
 
 func TestRecordsThatWereNotUploadedAreALoss(t *testing.T) {
@@ -443,7 +446,12 @@ func TestClusterDefaultsComeBack(t *testing.T) {
 	testwait.Until(t, "the default", func() bool { return defaults(s)["log.cleaner.threads"] != "" })
 	s.restore(old, "--execute", 0, "message.max.bytes=5000000 is restored", "log.cleaner.threads=2 is not restored, because the target has set 1",
 		"127.0.0.9:5 is not restored, because it is tied to the old machines")
-	if got := fmt.Sprint(defaults(s)); got != "map[log.cleaner.threads:1 message.max.bytes:5000000 min.insync.replicas:2]" {
+	restored := defaults(s)
+	if restored[kafka.ProducerIDFloorKey] == "" {
+		t.Error("the restore has not raised the producer ids")
+	}
+	delete(restored, kafka.ProducerIDFloorKey)
+	if got := fmt.Sprint(restored); got != "map[log.cleaner.threads:1 message.max.bytes:5000000 min.insync.replicas:2]" {
 		t.Errorf("the defaults are %s", got)
 	}
 	s.wantRecords("orders", "0:a")

@@ -226,6 +226,23 @@ func (s *site) interruptRestore(step int, o restore.Options, atProgress func(str
 	return ctx.Err() != nil
 }
 
+// interruptBeforeRecords ends a restore that has created its topics, before it writes their records.
+func (s *site) interruptBeforeRecords(o restore.Options) {
+	s.t.Helper()
+	ctx, cancel := context.WithCancel(s.t.Context())
+	defer cancel()
+	o.Cluster = s.Cluster
+	o.Target = s.bucket()
+	o.Progress = func(format string, _ ...any) {
+		if strings.HasPrefix(format, "importing the records") || strings.HasPrefix(format, "producing the records") {
+			cancel()
+		}
+	}
+	if _, err := must(restore.NewPlan(ctx, o)).Execute(ctx); err == nil || ctx.Err() == nil {
+		s.t.Fatalf("the restore was not interrupted before its records: %v", err)
+	}
+}
+
 func TestARestoreContinuesAfterEachStep(t *testing.T) {
 	t.Parallel()
 	old := startSite(t)
@@ -283,7 +300,7 @@ func TestARestoreContinuesAfterEachStep(t *testing.T) {
 
 	// Records of another client must not pass for those of an earlier run.
 	produced := restore.Options{Source: old.bucket(), Topics: []string{"table"}, As: "shared", NewOffsets: true}
-	s.interruptRestore(3, produced, nil) // the step before its records
+	s.interruptBeforeRecords(produced)
 	s.wantRecords("shared", "")
 	s.send(s.producer(nil), "shared", "foreign")
 	s.run("restore --execute --new-offsets --topic table --as shared --from "+old.config, 1, "another client has written")
