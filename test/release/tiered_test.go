@@ -137,9 +137,11 @@ func continueTiered(t *testing.T, b *kit.Barnabas, r release) {
 func appendToTiered(t *testing.T, node *kit.Node) {
 	cl := newClient(t, node.Address())
 	before := awaitValues(t, cl, "plain", func(values []string) bool { return len(values) == batches*recordsPerBatch })
-	added, err := cl.ProduceSync(t.Context(), &kgo.Record{Topic: "plain", Value: []byte("new"), Timestamp: future.Add(time.Hour)}).First()
-	check(t, err)
-	awaitLocalStart(t, node, "plain", added.Offset)
+	// After a restore, the new record's segment begins at this end, and has the offset margin before the record.
+	ends, err := kadm.NewClient(cl).ListEndOffsets(t.Context(), "plain")
+	check(t, errors.Join(err, ends.Error()))
+	check(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "plain", Value: []byte("new"), Timestamp: future.Add(time.Hour)}).FirstErr())
+	awaitLocalStart(t, node, "plain", ends["plain"][0].Offset)
 	after := awaitValues(t, cl, "plain", func(values []string) bool { return len(values) > len(before) })
 	expectLines(t, after, append(before, "new"))
 }

@@ -56,6 +56,8 @@ type Topic struct {
 	// Registered is when the phase Registering began.
 	Registered time.Time `json:"registered,omitzero"`
 	Partitions []Extent  `json:"partitions,omitempty"`
+	// Margin is how many offsets above the End of each partition stay unused.
+	Margin int64 `json:"margin,omitempty"`
 }
 
 // Extent is the offsets of a restored partition.

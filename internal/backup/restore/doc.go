@@ -38,7 +38,7 @@
 //   - A margin is a gap above the highest issued offset that the backup knows, so that new records do not reuse
 //     the offsets that it has not seen.
 //   - A progress.Extent has the offsets at which a restored partition starts, its records end, and its log ends
-//     at the release. Brokers add the unused offsets of an imported partition with its first new record.
+//     at the release. Brokers add the unused offsets of a partition with its first new record.
 //   - A history is one sequence of records that a partition has had. A cut by time adds later records to a point.
 //   - A transaction is undecided if it committed while a point was taken, and the backup could not match its parts.
 //   - A promotion is a restore that finishes and releases the held topics of a standby.
@@ -58,7 +58,7 @@
 //  10. No offset or schema id that the backup knows is issued again, and no producer id of the source.
 //  11. A restore to a time has the records up to it, or a loss that counts them, and none that is known to be later.
 //  12. A restore of the whole cluster names the deleted topics, and does not succeed without most or all of them.
-//  13. An imported partition continues above its margin, and a group that had read everything is at its log end.
+//  13. A partition that keeps its offsets continues above its margin, and a group that had read everything is at its log end.
 //  14. No position of a group in which restores keep their own state is restored.
 //
 // # Files

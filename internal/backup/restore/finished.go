@@ -16,6 +16,9 @@ import (
 func (p *Plan) reviewFinished(ctx context.Context) error {
 	p.reviewConfigs(ctx)
 	wantsMargin := p.options.OffsetMargin != nil && *p.options.OffsetMargin != 0
+	if wantsMargin {
+		p.refuseMargin(p.tieredWithoutMargin())
+	}
 	finished := slices.DeleteFunc(slices.Clone(p.Topics), func(t *Topic) bool { return t.Phase != progress.Done || t.method != byImport })
 	if len(finished) == 0 || (!wantsMargin && !p.isRenamed()) {
 		return nil
@@ -43,11 +46,28 @@ func (p *Plan) reviewFinished(ctx context.Context) error {
 			withoutMargin = append(withoutMargin, t.Name)
 		}
 	}
+	p.refuseMargin(withoutMargin)
+	return nil
+}
+
+// tieredWithoutMargin returns the tiered topics that an earlier run has created with less than the requested margin.
+// Any margin will do for EstimatedMargin.
+func (r *resolution) tieredWithoutMargin() (names []string) {
+	takesMargin := r.takesMargin()
+	for _, t := range r.Topics {
+		isFinal := t.method == bySegments && t.createdEarlier
+		if isFinal && takesMargin(t) && t.Margin < max(*r.options.OffsetMargin, 1) {
+			names = append(names, t.Name)
+		}
+	}
+	return names
+}
+
+func (r *resolution) refuseMargin(withoutMargin []string) {
 	if len(withoutMargin) > 0 {
-		p.Problem("An earlier run has restored these topics without a sufficient offset margin, which cannot be added: %s. "+
+		r.Problem("An earlier run has restored these topics without a sufficient offset margin, which cannot be added: %s. "+
 			"If they have no new records that you need, delete them and restore again. Otherwise set the offsets that readers have stored back to the end of the restored records.", listNames(withoutMargin))
 	}
-	return nil
 }
 
 // reviewConfigs reports the values of Options.Configs that a topic of an earlier run lacks. A restore changes no

@@ -3,7 +3,6 @@ package restore
 import (
 	"slices"
 
-	"barnabas/internal/backup/state"
 	"barnabas/internal/base/phrase"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/kafka"
@@ -16,8 +15,9 @@ const maxListed = 10
 func (r *review) describeGaps() {
 	topics := slices.DeleteFunc(slices.Clone(r.Topics), func(t *Topic) bool { return !t.pending() })
 	r.describeMargins(topics)
-	topics = slices.DeleteFunc(topics, func(t *Topic) bool { return t.method != byImport })
+	topics = slices.DeleteFunc(topics, func(t *Topic) bool { return t.method != byImport && t.Margin == 0 })
 	r.describeLag(topics)
+	topics = slices.DeleteFunc(topics, func(t *Topic) bool { return t.method != byImport })
 	r.describeWriters(topics)
 }
 
@@ -31,7 +31,7 @@ func (r *review) describeMargins(topics []*Topic) {
 		switch {
 		case t.Margin > 0:
 			with = append(with, t.Name)
-		case eligible[t] || t.Kind == state.Tiered:
+		case eligible[t]:
 			without = append(without, t.Name)
 		}
 		if t.Margin == maxEstimatedMargin && r.options.estimatesMargin() {

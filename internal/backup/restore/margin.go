@@ -33,7 +33,7 @@ func (r *resolution) planMargins(ctx context.Context) error {
 	return archive.SourceError(err)
 }
 
-// topicsWithMargin returns the topics that take a margin, and are still to be imported.
+// topicsWithMargin returns the topics that take a margin, and are still to be restored.
 func (r *resolution) topicsWithMargin() []*Topic {
 	takesMargin := r.takesMargin()
 	return slices.DeleteFunc(slices.Clone(r.Topics), func(t *Topic) bool { return !takesMargin(t) || r.earlier[t.Name].finished })
@@ -48,7 +48,7 @@ func (r *resolution) takesMargin() func(*Topic) bool {
 	isInternal := archive.InternalTopics(r.point.Point)
 	return func(t *Topic) bool {
 		named := state.Topic{Name: t.Name, Role: t.saved.Role}
-		return t.method == byImport && !isInternal(named)
+		return t.method != byProducer && !isInternal(named)
 	}
 }
 
@@ -81,10 +81,13 @@ func (r *resolution) isRenamed() bool {
 // nextOffset returns the offset of the first new record of a partition (invariants 10 and 13).
 func (t *Topic) nextOffset(partition int32) kafka.Offset {
 	end := t.extents[partition].End
-	if t.method != byImport {
-		return end
+	switch t.method {
+	case byImport:
+		return max(end, t.issued[partition]+kafka.Offset(t.Margin))
+	case bySegments:
+		return end + kafka.Offset(t.Margin) // Its last segment reaches the highest known end.
 	}
-	return max(end, t.issued[partition]+kafka.Offset(t.Margin))
+	return end
 }
 
 // adoptLogEnds takes in the log ends that an interrupted run has left. A run of 0.5 has appended the unused offsets

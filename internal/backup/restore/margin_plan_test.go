@@ -23,6 +23,7 @@ func TestWhichTopicsGetAMargin(t *testing.T) {
 		want   int
 	}{
 		"an imported topic":           {change: unchanged, want: 1},
+		"from remote segments":        {change: func(_ *Plan, orders *Topic) { orders.method = bySegments }, want: 1},
 		"with new offsets":            {change: produced},
 		"finished":                    {change: func(p *Plan, _ *Topic) { p.earlier["orders"] = finishedFrom(5, restoretest.OrdersID) }},
 		"a registry's":                {change: func(_ *Plan, orders *Topic) { orders.saved.Role = state.Schemas }},
@@ -124,7 +125,7 @@ func TestThePlanSaysWhatAMarginOrItsAbsenceMeans(t *testing.T) {
 		"new offsets":           {change: newOffsets},
 		"new offsets, declined": {change: both(newOffsets, given(0, 0))},
 		"new offsets, a margin": {change: both(newOffsets, given(7, 0)), want: []string{"warning: has no effect"}},
-		"tiered": {want: []string{again}, change: both(given(7, 0), func(_ *Plan, orders *Topic) {
+		"tiered, and created without one": {want: []string{again}, change: both(given(7, 0), func(_ *Plan, orders *Topic) {
 			orders.Kind = state.Tiered
 			orders.method = bySegments
 		})},

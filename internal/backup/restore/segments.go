@@ -12,23 +12,52 @@ import (
 	"barnabas/internal/backup/apply"
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/progress"
+	"barnabas/internal/backup/restore/archive"
 	"barnabas/internal/backup/restore/tiered"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/protocol/kafka"
 	"barnabas/internal/remotelog"
+	"barnabas/internal/remotelog/bucket"
 	"barnabas/internal/remotelog/catalog"
 	"barnabas/internal/remotelog/remoterec"
 )
 
 func (p *Plan) planSegments(ctx context.Context, t *Topic) error {
-	// Once the topic exists, its segments are final, and the source may have changed.
+	// Once the topic exists, its segments and its margin are final, and the source may have changed.
 	if !t.createdEarlier {
 		if err := p.planPartitions(ctx, t); err != nil {
 			return err
 		}
+		if err := planSegmentMargin(ctx, p.options.Source, t); err != nil {
+			return err
+		}
 	}
+	t.Margin = t.progress.Margin
 	t.extents = t.progress.Partitions
 	t.Partitions = len(t.extents)
+	return nil
+}
+
+// planSegmentMargin sets the margin that a topic is created with. If its source was itself restored from segments,
+// and has uploaded nothing above its own margin, the lost offsets are above that one, so it is added.
+func planSegmentMargin(ctx context.Context, source *bucket.Bucket, t *Topic) error {
+	t.progress.Margin = t.Margin
+	if t.Margin == 0 {
+		return nil
+	}
+	earlier, err := progress.Read(ctx, source, t.Source)
+	if errors.Is(err, bucket.ErrDamaged) {
+		t.Warn("The offset margin of topic %s may be too small, because that of its earlier restore is unknown: %v", t.Name, err)
+		return nil
+	}
+	if err != nil || earlier.Target != t.id {
+		return archive.SourceError(err)
+	}
+	for number, extent := range earlier.Partitions[:min(len(earlier.Partitions), len(t.progress.Partitions))] {
+		if t.progress.Partitions[number].RecordsEnd <= extent.End+kafka.Offset(earlier.Margin) {
+			t.progress.Margin = t.Margin + earlier.Margin
+		}
+	}
 	return nil
 }
 

@@ -367,6 +367,12 @@ func (t *Topic) request(configs map[string]string) client.NewTopic {
 	if t.method == byImport {
 		configs[importer.TopicKey] = "true"
 	}
+	if t.method == bySegments && t.Margin > 0 {
+		// It takes records as soon as it exists, so its ends cannot wait for the release.
+		for number := range int32(len(t.extents)) {
+			configs[kafka.RestoreEndKey(number)] = t.importEnd(number).Encode()
+		}
+	}
 	if id := kafka.UUID(t.progress.Target); !id.IsZero() {
 		configs[kafka.RestoreTopicIDKey] = id.String()
 	}

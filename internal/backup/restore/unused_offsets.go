@@ -67,15 +67,24 @@ func (e *execution) storeUnusedOffsets(ctx context.Context, t *Topic) error {
 	return fmt.Errorf("record its unused offsets: %w", err)
 }
 
+// importEnd returns where the records that a partition shares with its source end, and where new ones begin.
+func (t *Topic) importEnd(partition int32) offsetgap.End {
+	extent := t.extents[partition]
+	end := offsetgap.End{Records: extent.RecordsEnd, Next: t.nextOffset(partition)}
+	if t.method == bySegments && extent.Diverged >= 0 {
+		end.Records = min(end.Records, extent.Diverged)
+	}
+	return end
+}
+
 // endsAtATime is how many partitions get their ends with one request. The controller limits its records.
 const endsAtATime = 1000
 
 // storeImportEnds records for the brokers where the imported records of a held topic end, and where new ones begin.
 func storeImportEnds(ctx context.Context, admin *client.Admin, t *Topic) error {
 	var changes []client.ConfigChange
-	for number, extent := range t.extents {
-		end := offsetgap.End{Records: extent.RecordsEnd, Next: t.nextOffset(int32(number))}
-		changes = append(changes, client.Set(kafka.RestoreEndKey(int32(number)), end.Encode()))
+	for number := range int32(len(t.extents)) {
+		changes = append(changes, client.Set(kafka.RestoreEndKey(number), t.importEnd(number).Encode()))
 	}
 	for some := range slices.Chunk(changes, endsAtATime) {
 		if err := admin.AlterConfigs(ctx, client.ConfigChanges{client.TopicConfigs(t.Name): some}); err != nil {

@@ -8,7 +8,8 @@ import (
 	"barnabas/internal/storage/commitlog"
 )
 
-// A restore stores an offsetgap.End for each partition before it releases a topic (invariant 18).
+// A restore stores an offsetgap.End for each partition before it releases a topic (invariant 18), or when it creates
+// one from remote segments.
 //
 // The offsets from End.Records to End.Next may have been issued by the lost cluster, so no new record gets one. But
 // the log ends with its restored records until the first new batch arrives, because many programs load a topic until
@@ -23,7 +24,7 @@ import (
 // importEnds returns the ends of a released topic by partition, from the keys that are set on it.
 func importEnds(id kafka.UUID, overrides map[string]string) map[int32]offsetgap.End {
 	ends := map[int32]offsetgap.End{}
-	// A topic that 0.5 has released, or one from remote segments, has only its gaps, and its log is past them.
+	// A topic that 0.5 has released, or one from remote segments without a margin, has only its gaps, and its log is past them.
 	if restore := offsetgap.Decode(id, overrides[kafka.RestoreGapsKey]); !restore.Source.IsZero() {
 		for partition, shared := range restore.Shared {
 			ends[partition] = offsetgap.End{Records: shared}

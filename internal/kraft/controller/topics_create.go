@@ -156,6 +156,10 @@ func (a *active) createTopic(ctx *Context, t *kmsg.CreateTopicsRequestTopic, tak
 	if refused == nil {
 		refused = checkFolders(t.Topic, len(replicas))
 	}
+	var ends []metarec.Message
+	if refused == nil {
+		ends, refused = restore.endRecords(t.Topic, len(replicas))
+	}
 	if refused == nil {
 		refused = ctx.mutate(len(replicas))
 	}
@@ -171,6 +175,7 @@ func (a *active) createTopic(ctx *Context, t *kmsg.CreateTopicsRequestTopic, tak
 	}
 	records := []metarec.Message{&metarec.TopicRecord{Name: t.Topic, TopicID: id}}
 	records = append(records, a.configRecords(t.Topic, configs)...)
+	records = append(records, ends...)
 	for number, ids := range replicas {
 		partition := a.newPartition(id, int32(number), ids, a.activeOf(ids))
 		partition.LeaderEpoch = restore.epoch

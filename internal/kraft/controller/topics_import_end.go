@@ -3,6 +3,7 @@ package controller
 import (
 	"strings"
 
+	"barnabas/internal/base/sorting"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/kraft/metadata/metarec"
 	"barnabas/internal/protocol/kafka"
@@ -35,9 +36,46 @@ func (a *active) setImportEnds(change *ConfigChange, existing map[string]string)
 		}
 		end, ok := offsetgap.DecodeEnd(*op.Value)
 		if !ok {
-			return nil, refuse(kafka.ErrInvalidConfig, "%s must be 1, the end of the records, and a next offset that is at most %d above it.", op.Name, offsetgap.MaxPending)
+			return nil, malformedEnd(op.Name)
 		}
-		records = append(records, &metarec.ConfigRecord{ResourceType: int8(image.TopicResource), ResourceName: topic.Name, Name: op.Name, Value: new(end.Encode())})
+		records = append(records, importEndRecord(topic.Name, number, end))
+	}
+	return records, nil
+}
+
+func malformedEnd(key string) *refusal {
+	return refuse(kafka.ErrInvalidConfig, "%s must be 1, the end of the records, and a next offset that is at most %d above it.", key, offsetgap.MaxPending)
+}
+
+func importEndRecord(topic string, partition int32, end offsetgap.End) metarec.Message {
+	return &metarec.ConfigRecord{ResourceType: int8(image.TopicResource), ResourceName: topic, Name: kafka.RestoreEndKey(partition), Value: new(end.Encode())}
+}
+
+// setEnd takes a kafka.RestoreEndKey of a new topic.
+func (k *restoreKeys) setEnd(key, value string) *refusal {
+	number, isEndKey := offsetgap.PartitionOfEndKey(key)
+	if !isEndKey {
+		return refuse(kafka.ErrInvalidConfig, "%s does not end with the number of a partition.", key)
+	}
+	end, ok := offsetgap.DecodeEnd(value)
+	if !ok {
+		return malformedEnd(key)
+	}
+	if k.ends == nil {
+		k.ends = map[int32]offsetgap.End{}
+	}
+	k.ends[number] = end
+	return nil
+}
+
+// endRecords stores the ends of a new topic. They are in the batch that creates it, so no producer comes before them.
+func (k *restoreKeys) endRecords(topic string, partitions int) ([]metarec.Message, *refusal) {
+	var records []metarec.Message
+	for _, number := range sorting.Keys(k.ends) {
+		if int(number) >= partitions {
+			return nil, refuse(kafka.ErrInvalidConfig, "%s names a partition that the topic does not have.", kafka.RestoreEndKey(number))
+		}
+		records = append(records, importEndRecord(topic, number, k.ends[number]))
 	}
 	return records, nil
 }

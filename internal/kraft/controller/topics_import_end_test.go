@@ -52,3 +52,25 @@ func TestImportEndChangesOnlyWhileTheTopicIsHeld(t *testing.T) {
 		}
 	}
 }
+
+func TestANewTopicTakesOnlyValidEndsOfItsPartitions(t *testing.T) {
+	for _, c := range []struct {
+		key, value string
+		valid      bool
+	}{
+		{key: kafka.RestoreEndKey(1), value: "1 5 9", valid: true},
+		{key: kafka.RestoreEndKey(1), value: "1 9 5"},
+		{key: kafka.RestoreEndKey(2), value: "1 5 9"},
+		{key: kafka.RestoreEndPrefix + "01", value: "1 5 9"},
+	} {
+		var keys restoreKeys
+		var records []metarec.Message
+		refused := keys.set(c.key, &c.value)
+		if refused == nil {
+			records, refused = keys.endRecords("t", 2)
+		}
+		if (refused == nil) != c.valid || (len(records) == 1) != c.valid {
+			t.Errorf("%s=%s: %d records, and the refusal %v", c.key, c.value, len(records), refused)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"barnabas/internal/base/immut"
 	"barnabas/internal/kraft/metadata/image"
 	"barnabas/internal/protocol/kafka"
+	"barnabas/internal/protocol/offsetgap"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -16,10 +17,12 @@ import (
 type restoreKeys struct {
 	id    kafka.UUID
 	epoch kafka.LeaderEpoch
+	// ends are those of a topic that is not held, because its records are remote segments.
+	ends map[int32]offsetgap.End
 }
 
 func isRestoreKey(c kmsg.CreateTopicsRequestTopicConfig) bool {
-	return c.Name == kafka.RestoreTopicIDKey || c.Name == kafka.RestoreLeaderEpochKey
+	return c.Name == kafka.RestoreTopicIDKey || c.Name == kafka.RestoreLeaderEpochKey || isImportEndKey(c.Name)
 }
 
 // splitRestoreKeys returns the values of the restore keys, and the topic without them. They need
@@ -30,7 +33,8 @@ func splitRestoreKeys(ctx *Context, t *kmsg.CreateTopicsRequestTopic) (restoreKe
 		return keys, t, nil
 	}
 	if !ctx.may(kmsg.ACLOperationAlter, "") {
-		return keys, nil, refuse(kafka.ErrClusterAuthorizationFailed, "%s and %s need ALTER on the cluster.", kafka.RestoreTopicIDKey, kafka.RestoreLeaderEpochKey)
+		return keys, nil, refuse(kafka.ErrClusterAuthorizationFailed, "%s, %s and %sPARTITION need ALTER on the cluster.",
+			kafka.RestoreTopicIDKey, kafka.RestoreLeaderEpochKey, kafka.RestoreEndPrefix)
 	}
 	rest := *t
 	rest.Configs = nil
@@ -49,6 +53,9 @@ func splitRestoreKeys(ctx *Context, t *kmsg.CreateTopicsRequestTopic) (restoreKe
 func (k *restoreKeys) set(name string, value *string) *refusal {
 	if value == nil {
 		return refuse(kafka.ErrInvalidConfig, "Null value not supported for topic configs: %s", name)
+	}
+	if isImportEndKey(name) {
+		return k.setEnd(name, *value)
 	}
 	if name == kafka.RestoreTopicIDKey {
 		id, err := kafka.ParseUUID(*value)

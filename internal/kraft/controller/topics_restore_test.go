@@ -13,7 +13,7 @@ func TestRestoreKeysNeedAlterOnTheCluster(t *testing.T) {
 	ctx := Context{Authorize: func(op kmsg.ACLOperation, topic string) bool {
 		return op != kmsg.ACLOperationAlter || topic != ""
 	}}
-	for name, value := range map[string]string{kafka.RestoreTopicIDKey: "npRIs8SrQSeJeDnISxusFA", kafka.RestoreLeaderEpochKey: "7"} {
+	for name, value := range map[string]string{kafka.RestoreTopicIDKey: "npRIs8SrQSeJeDnISxusFA", kafka.RestoreLeaderEpochKey: "7", kafka.RestoreEndKey(0): "1 5 9"} {
 		topic := kmsg.CreateTopicsRequestTopic{Topic: "t", Configs: []kmsg.CreateTopicsRequestTopicConfig{{Name: name, Value: &value}}}
 		_, _, refused := splitRestoreKeys(&ctx, &topic)
 		if refused == nil || refused.code != kafka.ErrClusterAuthorizationFailed {

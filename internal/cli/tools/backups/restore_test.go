@@ -121,7 +121,7 @@ func TestALostClusterComesBack(t *testing.T) {
 		t.Errorf("the group read %s", keys)
 	}
 	s.run(command+" --execute", 2, "restored already")
-	s.wantRecords("orders", "1:first 6:kept 11:new")
+	s.wantRecords("orders", "1:first 6:kept 1000000011:new")
 	s.run("verify-remote --read-data", 0, "agree")
 }
 
@@ -145,20 +145,20 @@ func TestARestoredTopicIsReplicatedAndRestoredAgain(t *testing.T) {
 	s.run(command, 1, "two histories: from offset 3 on")
 	s.run(command+" --history backup", 2, "follows the backup's history", "lacks the last 2 offsets")
 	s.send(s.producer(nil), "logs", "padA", "padB", "padC")
-	s.awaitUpload("logs", 8)
+	s.awaitUpload("logs", 1_000_000_008)
 	testwait.Until(t, "all replicas", func() bool {
 		return len(must(s.Admin.DescribeTopics(t.Context(), "logs"))["logs"].Partitions[0].InSync) == 3
 	})
 	leader := cluster.Leader("logs", 0)
 	check(t, cluster.Node(leader).Stop())
 	s = connect(t, cluster.Node(leader%3+1), dir)
-	s.wantRecords("logs", "0:pad0 1:pad1 2:pad2 6:padA 7:padB 8:padC")
+	s.wantRecords("logs", "0:pad0 1:pad1 2:pad2 1000000006:padA 1000000007:padB 1000000008:padC")
 	s.addTieredPoint()
 
 	third := startSite(t)
 	third.run("restore --execute --replication-factor 3 --from "+s.config, 1, "has 3 replicas")
 	third.run("restore --execute --from "+s.config, 2, "gets fewer than its 3 replicas")
-	third.wantRecords("logs", "0:pad0 1:pad1 2:pad2 6:padA 7:padB")
+	third.wantRecords("logs", "0:pad0 1:pad1 2:pad2 1000000006:padA 1000000007:padB")
 	third.wantOffset("g", "logs", 6)
 	if epoch := must(third.Topic(t.Context(), "logs")).LeaderEpoch; epoch != 2_000_000 {
 		t.Errorf("the leader epoch is %d", epoch)
