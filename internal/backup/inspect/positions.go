@@ -222,7 +222,8 @@ func (l *leader) endsOf(ctx context.Context, epochs map[kafka.TopicPartition]kaf
 			Partition: id.Partition, CurrentLeaderEpoch: int32(l.positions[id].LeaderEpoch), LeaderEpoch: int32(epoch)})
 	}
 	request := kmsg.NewPtrOffsetForLeaderEpochRequest()
-	request.ReplicaID = -1
+	// Any broker's id gets the log's own epochs. For a consumer, a restored log also has those of its source.
+	request.ReplicaID = 0
 	for name, partitions := range byTopic {
 		request.Topics = append(request.Topics, kmsg.OffsetForLeaderEpochRequestTopic{Topic: name, Partitions: partitions})
 	}
