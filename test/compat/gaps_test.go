@@ -165,9 +165,10 @@ func startGapsSite(t *testing.T, properties ...string) *gapsSite {
 	return &gapsSite{t: t, binary: binary, node: startServer(t, nil, properties...)}
 }
 
-// connect returns a client that knows no earlier life of a topic.
+// connect returns a client that knows no earlier life of a topic. It does not compress, because some readers lack the codecs.
 func (s *gapsSite) connect() *kgo.Client {
-	cl, err := kgo.NewClient(kgo.SeedBrokers(s.node.Address()), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(100*time.Millisecond))
+	cl, err := kgo.NewClient(kgo.SeedBrokers(s.node.Address()), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(100*time.Millisecond),
+		kgo.ProducerBatchCompression(kgo.NoCompression()))
 	noError(s.t, err)
 	return cl
 }

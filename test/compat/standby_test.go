@@ -41,7 +41,10 @@ func TestAllClientsReadAStandby(t *testing.T) {
 	}
 	apache, python := installClients(t)
 	pair := newStandbyPair(t)
-	pair.checkReaders(slices.DeleteFunc(allGapsReaders(apache, python, pair.source.binary.Binary), func(r gapsReader) bool { return r.exits }))
+	// A share group cannot read a standby.
+	pair.checkReaders(slices.DeleteFunc(allGapsReaders(apache, python, pair.source.binary.Binary), func(r gapsReader) bool {
+		return r.exits || r.name == "java share consumer"
+	}))
 }
 
 // standbyPair is a source with a compacted gapsTopic, and its standby.
@@ -76,7 +79,6 @@ func newStandbyPair(t *testing.T) *standbyPair {
 func (p *standbyPair) checkReaders(readers []gapsReader) {
 	cl := p.standby.connect()
 	defer cl.Close()
-	noError(p.t, startShareGroupAtEarliest(testwait.Context(p.t), cl))
 	p.awaitFirstRecords(cl)
 	outputs, stop := p.standby.startReaders(gapsTopic, p.partitions, readers)
 	defer stop()
