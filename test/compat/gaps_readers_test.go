@@ -65,7 +65,8 @@ func goGapsReaders() []gapsReader {
 
 func allGapsReaders(apache *kit.Apache, python, barnabas string) []gapsReader {
 	return append(goGapsReaders(),
-		gapsReader{name: "java", reportsEnd: true, read: gapsProgram("java", "-cp", apache.ClassPath(), "java/Gaps.java", "BOOTSTRAP", "TOPIC", "STARTS")},
+		gapsReader{name: "java", reportsEnd: true, read: gapsProgram("java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", apache.ClassPath(),
+			"java/Gaps.java", "BOOTSTRAP", "TOPIC", "STARTS")},
 		gapsReader{name: "java share consumer", fromStart: true, read: gapsProgram("java", "-cp", apache.ClassPath(), kit.ToolClass("console-share-consumer"),
 			"--bootstrap-server", "BOOTSTRAP", "--topic", "TOPIC", "--group", shareGroup,
 			"--formatter-property", "print.partition=true", "--formatter-property", "print.offset=true", "--formatter-property", "key.separator= ")},
