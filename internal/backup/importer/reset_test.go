@@ -30,6 +30,13 @@ func (c *target) load(partition int32, offsets ...kafka.Offset) {
 	check(c.t, i.Flush(c.ctx))
 }
 
+// deleteRecords raises the log start of partition 0 of "a". A followed topic allows that only to ClientID.
+func (c *target) deleteRecords(start int64) {
+	admin := must(client.NewAdmin(c.properties(client.Properties{"client.id": ClientID}), discardLogs))
+	must(admin.DeleteRecords(c.ctx, map[client.TopicPartition]int64{{Topic: "a"}: start}))
+	check(c.t, admin.Close())
+}
+
 func (c *target) describe(partition int32) *kmsg.MetadataResponseTopicPartition {
 	return topicsOf(must(c.Conn.Metadata(c.ctx, []string{"a"})))["a"].partitions[partition]
 }
@@ -44,7 +51,7 @@ func TestResetReachesAReplicaThatReturnsAfterTheRelease(t *testing.T) {
 	c.hold(2, 3, map[string]string{kafka.RestoreFollowsKey: "source", "min.insync.replicas": "2"}).Close()
 	c.load(0, 100, 200)
 	c.load(1, 7, 8)
-	must(c.Admin.DeleteRecords(c.ctx, map[client.TopicPartition]int64{{Topic: "a"}: 150}))
+	c.deleteRecords(150)
 	absent := c.describe(0).Replicas[0]
 	check(t, cluster.Node(int(absent)).Crash())
 
@@ -131,7 +138,7 @@ func TestTieredPartitionIsResetAndThenUploaded(t *testing.T) {
 	c.hold(1, 1, map[string]string{kafka.RestoreFollowsKey: "source", "remote.storage.enable": "true", "local.retention.bytes": "0"}).Close()
 	id := client.TopicPartition{Topic: "a"}
 	c.load(0, 100, 200)
-	must(c.Admin.DeleteRecords(c.ctx, map[client.TopicPartition]int64{id: 201}))
+	c.deleteRecords(201)
 	testwait.Equal(t, "the size of the log", 0, func() int64 {
 		request := kmsg.NewPtrDescribeLogDirsRequest()
 		request.Topics = []kmsg.DescribeLogDirsRequestTopic{{Topic: "a", Partitions: []int32{0}}}
