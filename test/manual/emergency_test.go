@@ -62,6 +62,7 @@ var notRun = map[command]string{
 	{"damaged-files.md#editing-and-copying-files", "rsync -aX"}:   "It names a way to copy, and has no arguments.",
 	{"damaged-files.md#editing-and-copying-files", "sed -i"}:      "It names a way to edit, and has no arguments.",
 	{"restore.md#restore-a-cluster", "barnabas dev --kafka-only"}: "It names one way to start a cluster, which the tests of dev run.",
+	{"standby.md#start-the-clients", "doctor --standby-url"}:      "It names an option, and has no arguments.",
 }
 
 // command is a fenced block or inline code of a page.
