@@ -2,6 +2,7 @@ package manual
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 
 	"barnabas/test/kit"
@@ -34,10 +35,13 @@ func (d *drill) formatAndStart(n *kit.Node, clusterID string) {
 	d.start(n)
 }
 
+// indentation is that of a block in a list, which a reader of the rendered page does not copy.
+var indentation = regexp.MustCompile(`(?m)^ +`)
+
 // write saves a block of the section as a file.
 func (d *drill) write(on *kit.Node, file, part string, fill ...string) {
 	d.t.Helper()
-	d.sh(on, "cat >"+file+" <<'END'\n"+d.take(part)+"\nEND", fill...)
+	d.sh(on, "cat >"+file+" <<'END'\n"+indentation.ReplaceAllString(d.take(part), "")+"\nEND", fill...)
 }
 
 // startStandby runs a backup on the source's host, and a follower on the standby's.
@@ -58,7 +62,7 @@ func (d *drill) startStandby(source, standby *kit.Node) (stopBackup, stopFollowe
 func (d *drill) awaitStandby(standby *kit.Node, topic string, records int) {
 	d.t.Helper()
 	d.awaitOutput(standby, "barnabas cluster promote --bootstrap-server localhost:9092 --from standby.properties --source-lost",
-		fmt.Sprintf(`(?m)^%s\s.*up to %d records?\s*$(?s:.*)The follower is \S+ behind`, topic, records))
+		fmt.Sprintf(`(?m)^%s\s.*up to %d records?, offset margin \d+\s*$(?s:.*)The follower is \S+ behind`, topic, records))
 }
 
 func (d *drill) commitOffset(on *kit.Node, topic string, offset int) {
