@@ -265,7 +265,7 @@ func TestRecordsThatWereNotUploadedAreALoss(t *testing.T) {
 	s.restore(old, "", 1, "--storage-config")
 	s.run("restore --from "+old.config, 2, "Warning: LOSS: Topic orders lacks the last 3 offsets", "Nothing was changed")
 	var plan restore.Plan
-	check(t, json.Unmarshal([]byte(s.run("restore --execute -o json --from "+old.config, 2)), &plan))
+	check(t, json.Unmarshal([]byte(s.run("restore --execute --offset-margin 0 -o json --from "+old.config, 2)), &plan))
 	if plan.Topics[0].Missing != 3 || len(plan.Losses) != 1 || !slices.Contains(plan.Warnings, plan.Losses[0]) {
 		t.Errorf("the plan is %+v", plan)
 	}
@@ -283,7 +283,7 @@ func TestOffsetsOfATieredTopicAreNotIssuedTwice(t *testing.T) {
 	old.write("logs", "later")
 	old.addTieredPoint()
 	s := startSite(t)
-	s.run("restore --execute --generation 1 --from "+old.config, 2, "lacks the last 4 offsets", "had read records of topic logs that are not restored, and continue at its end: done.")
+	s.run("restore --execute --offset-margin 0 --generation 1 --from "+old.config, 2, "lacks the last 4 offsets", "had read records of topic logs that are not restored, and continue at its end: done.")
 	s.write("logs", "new")
 	s.wantRecords("logs", filled+" 11:new")
 	s.wantOffset("done", "logs", 11)
