@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -17,11 +16,7 @@ import (
 	"barnabas/internal/base/ptr"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/clientkit/adminops"
-	"barnabas/internal/protocol/kafka"
 )
-
-// absentTopic is a name that no ACL is meant for, so only a wildcard allows it.
-const absentTopic = "barnabas-backup-probe"
 
 // readACLs reads the ACLs and sorts them, as readQuotas and readUsers sort their results. The same entries in another
 // order would count as a change, and cause a new point.
@@ -77,35 +72,13 @@ func (a *admin) readUsers(ctx context.Context, s *settings) {
 	sorting.Sort(s.access.Users)
 }
 
-// findHiddenTopics records a lack if there may be topics that the backup has no permission to describe. A listing
-// silently omits such a topic, but a request by name is refused, whether or not the topic exists. So it asks for
-// absentTopic, and for names that the ACLs suggest.
+// findHiddenTopics records a lack if there may be topics that the backup has no permission to describe.
 func (a *admin) findHiddenTopics(ctx context.Context, s *settings, listed map[string]inspect.Topic) {
-	names := map[string]bool{absentTopic: true}
-	for _, acl := range s.access.ACLs {
-		if _, isListed := listed[acl.ResourceName]; acl.ResourceType == "TOPIC" && acl.PatternType == "LITERAL" && !isListed {
-			names[acl.ResourceName] = true
-		} else if acl.ResourceType == "TOPIC" && acl.PatternType == "PREFIXED" {
-			names[acl.ResourceName+"-"] = true
-		}
-	}
-	maps.DeleteFunc(names, func(name string, _ bool) bool {
-		return kafka.CheckTopicName(name) != nil || isInternal(name) || !a.scope.includes(name)
-	})
-	if len(names) == 0 {
-		return
-	}
-	metadata, err := a.Conn.Metadata(ctx, slices.Collect(maps.Keys(names)))
+	hidden, err := a.HiddenTopics(ctx, s.access.ACLs, listed, func(name string) bool { return !isInternal(name) && a.scope.includes(name) })
 	if !s.checkRead("the topics that the principal may not describe", err) {
 		return
 	}
-	var hidden []string
-	for _, t := range metadata.Topics {
-		if kafka.ErrorCode(t.ErrorCode) == kafka.ErrTopicAuthorizationFailed {
-			hidden = append(hidden, *t.Topic)
-		}
-	}
-	if slices.Contains(hidden, absentTopic) {
+	if slices.Contains(hidden, inspect.AbsentTopic) {
 		s.lack("the topics that the principal may not describe", errors.New("listing all needs DESCRIBE on the topic *"))
 		return
 	}

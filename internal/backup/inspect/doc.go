@@ -15,6 +15,7 @@
 //
 //	cluster.go    the connection; topics, configurations and the kind of the brokers
 //	broker_settings.go  the settings of a broker that clients notice
+//	hidden_topics.go  finds names that the client may not describe
 //	clients.go    a Cluster from the properties of its clients
 //	positions.go  the offsets and leader epochs of partitions
 //	leader_epochs.go  leader epochs that a Cluster remembers

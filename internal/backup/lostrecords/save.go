@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"barnabas/client"
 	"barnabas/internal/backup/ends"
 	"barnabas/internal/backup/inspect"
@@ -168,6 +170,9 @@ func chooseTopics(ctx context.Context, o Options, report *Report) (topics []*top
 		report.note("These topics are not promoted, and were not compared: %s.", listNames(unpromoted))
 	}
 	reportMissingTopics(o, atSource, report)
+	if err := reportHiddenTopics(ctx, o, atSource, report); err != nil {
+		return nil, fmt.Errorf("--source: %w", err)
+	}
 	return topics, readPolicies(ctx, o.Cluster, topics)
 }
 
@@ -195,6 +200,26 @@ func reportMissingTopics(o Options, atSource map[string]inspect.Topic, report *R
 	if len(missing) > 0 {
 		report.unknown("The source has deleted these promoted topics, or does not show them to this user: %s.", listNames(sorting.Keys(missing)))
 	}
+}
+
+// reportHiddenTopics says so if the source may have topics that its listing omits for this user.
+func reportHiddenTopics(ctx context.Context, o Options, atSource map[string]inspect.Topic, report *Report) error {
+	described, err := o.Source.Admin.DescribeACLs(ctx, client.ACLFilter{})
+	if err != nil && !errors.Is(err, kerr.SecurityDisabled) && !errors.Is(err, client.ErrClusterAuthorization) {
+		return err
+	}
+	var acls []state.ACL
+	for _, acl := range described {
+		acls = append(acls, state.ACL(acl))
+	}
+	hidden, err := o.Source.HiddenTopics(ctx, acls, atSource, func(name string) bool { return isClientTopic(name) && o.selects(name) && o.Promoted.Takes(name) })
+	switch {
+	case slices.Contains(hidden, inspect.AbsentTopic):
+		report.unknown("The source may have topics that it does not show to this user. Listing all needs DESCRIBE on the topic *; name such a user with --source-config.")
+	case len(hidden) > 0:
+		report.unknown("The source does not show this user any topic with a name such as %s. Name another user with --source-config.", listNames(hidden))
+	}
+	return err
 }
 
 func readPolicies(ctx context.Context, cluster *inspect.Cluster, topics []*topic) error {

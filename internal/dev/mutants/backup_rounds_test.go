@@ -323,7 +323,7 @@ var backupRoundFaults = []fault{
 	{
 		name:      "hidden_topics_not_reported",
 		invariant: backupDir + " 2",
-		file:      backupDir + "/access.go",
+		file:      backupDir + "/inspect/hidden_topics.go",
 		is:        "== kafka.ErrTopicAuthorizationFailed {",
 		becomes:   "== kafka.ErrTopicAuthorizationFailed && !PLANTED {",
 		test:      "TestGoodGenerationsAreNotRotatedAway",
