@@ -1,11 +1,8 @@
 package backup
 
 import (
-	"bytes"
-	"slices"
-
+	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/state"
-	"barnabas/internal/formats/connecttopics"
 	"barnabas/internal/protocol/record"
 )
 
@@ -53,50 +50,17 @@ func (s roleSearch) in(batches []byte) (role state.Role) {
 		// A batch that cannot be decoded is not one that Connect or a registry reads.
 		for records.Reset(batches[:h.Size]); !h.Attributes.IsControl() && records.Next(); {
 			r := records.Record()
-			if secret := secretRoleOf(r); secret != "" {
+			if secret := inspect.SecretRoleOf(r.Key, r.Value); secret != "" {
 				return secret
 			}
 			if s.guess && role == "" {
-				role = guessRole(r.Key)
+				role = inspect.GuessRole(r.Key)
 			}
-			if !s.thorough && !mayBeConnects(r.Key) {
+			if !s.thorough && !inspect.MayBeConnects(r.Key) {
 				return role
 			}
 		}
 		batches = batches[h.Size:]
 	}
 	return role
-}
-
-func hasPrefix(key []byte, prefixes ...string) bool {
-	return slices.ContainsFunc(prefixes, func(prefix string) bool { return len(key) >= len(prefix) && string(key[:len(prefix)]) == prefix })
-}
-
-func mayBeConnects(key []byte) bool {
-	return hasPrefix(key, "connector-", "task-", "tasks-", "commit-", "target-state-", "restart-connector-", "logger-cluster-", "session-key", "status-")
-}
-
-// guessRole recognizes the keys of a schema registry, such as {"keytype":"SCHEMA",...}, and those of
-// Connect's offsets, such as ["orders-source",{"table":"orders"}], with or without JsonConverter's
-// envelope. The role decides when a round reads the topic's end, so a wrong guess only shifts that end
-// slightly.
-func guessRole(key []byte) state.Role {
-	switch {
-	case hasPrefix(key, "{") && bytes.Contains(key, []byte(`"keytype"`)):
-		return state.Schemas
-	case hasPrefix(key, `["`, `{"schema":null,"payload":["`) && bytes.Contains(key, []byte(`",`)):
-		return state.ConnectOffsets
-	}
-	return ""
-}
-
-// secretRoleOf recognizes a record that has exactly Connect's form.
-func secretRoleOf(r *record.Record) state.Role {
-	switch {
-	case connecttopics.IsConfig(r.Key, r.Value):
-		return state.ConnectConfigs
-	case connecttopics.IsStatus(r.Key, r.Value):
-		return state.ConnectStatus
-	}
-	return ""
 }

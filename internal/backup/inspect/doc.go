@@ -20,6 +20,7 @@
 //	positions.go  the offsets and leader epochs of partitions
 //	leader_epochs.go  leader epochs that a Cluster remembers
 //	records.go    reads a range of committed records
+//	roles.go      recognizes the records of a registry and of Connect
 //	catalog.go    follows __remote_log_metadata
 //	store.go      checks that a bucket is the cluster's
 //	batches.go    reads the batches of a remote segment

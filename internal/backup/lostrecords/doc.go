@@ -11,6 +11,7 @@
 //
 //	save.go        chooses the topics and offsets, and reads them from the source
 //	divergence.go  finds where a source that lost the end of a log has written other records
+//	internal_topics.go  recognizes the topics of services and Streams, and names lost schemas and connectors
 //	files.go       the directory with a file of JSON lines for each topic
 //	watch.go       counts the records in later restore points
 package lostrecords

@@ -15,6 +15,8 @@ import (
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/phrase"
 	"barnabas/internal/base/sorting"
+	"barnabas/internal/clientkit/recordtext/lookup"
+	"barnabas/internal/formats/registryclient"
 	"barnabas/internal/protocol/kafka"
 )
 
@@ -39,6 +41,12 @@ type Report struct {
 	// Compared counts the topics that were examined. Files has those with lost records.
 	Compared int    `json:"comparedTopics"`
 	Files    []File `json:"files"`
+	// Unsaved has the topics of services and Streams that have later offsets, and that Options.Topics does not name.
+	Unsaved []string `json:"unsavedTopics"`
+	// SchemaIDs are those that only the source's registry has. NeedsSchemas is set if there is one, or if saved records
+	// name schemas and no topic of a registry was compared.
+	SchemaIDs    []int32 `json:"schemaIds"`
+	NeedsSchemas bool    `json:"needsSchemas"`
 	// Unknown says in sentences where more records may be lost (invariant 2).
 	Unknown []string `json:"unknown"`
 	Notes   []string `json:"notes"`
@@ -54,6 +62,10 @@ type File struct {
 	Partitions       int32 `json:"partitions"`
 	// Compacted is set if the promoted topic is, so that a record which is produced again replaces a newer one.
 	Compacted bool `json:"compacted"`
+	// Internal is set for a topic of a service or an internal one of Streams, whose records must not be produced again.
+	Internal bool `json:"internal"`
+	// NamesSchemas is set if a key or value has a schema id.
+	NamesSchemas bool `json:"namesSchemas"`
 }
 
 func (r *Report) unknown(format string, args ...any) {
@@ -71,6 +83,14 @@ type topic struct {
 	promoted    inspect.Topic
 	isCompacted bool
 	partitions  []*partition
+	// role and isOfStreams are known only if the topic may have lost records.
+	role        state.Role
+	isOfStreams bool
+}
+
+// lacks reports whether the promoted topic lacks a record of the source.
+func (t *topic) lacks(r *client.Record) bool {
+	return t.partitions[r.Partition].end.Lacks(kafka.Offset(r.Offset), transactionalProducerOf(r))
 }
 
 // partition is a partition of the source.
@@ -84,7 +104,7 @@ type partition struct {
 // Save writes the committed records that only the source has into a file for each topic. It changes no cluster.
 // After an error, it removes the files that it has written.
 func Save(ctx context.Context, o Options) (_ *Report, err error) {
-	report := &Report{SourceClusterID: o.Promoted.SourceCluster, Files: []File{}, Unknown: []string{}, Notes: []string{}}
+	report := &Report{SourceClusterID: o.Promoted.SourceCluster, Files: []File{}, Unsaved: []string{}, SchemaIDs: []int32{}, Unknown: []string{}, Notes: []string{}}
 	topics, err := chooseTopics(ctx, o, report)
 	if err != nil {
 		return nil, err
@@ -101,12 +121,27 @@ func Save(ctx context.Context, o Options) (_ *Report, err error) {
 	if err := lowerDivergedEnds(ctx, o, topics, report); err != nil {
 		return nil, err
 	}
+	if err := findInternalTopics(ctx, o, topics); err != nil {
+		return nil, err
+	}
 	for _, t := range topics {
 		o.Progress("reading topic %s", t.Name)
+		if err := reportServiceChanges(ctx, o.Source, t, report); err != nil {
+			return nil, fmt.Errorf("topic %s: %w", t.Name, err)
+		}
+		if t.isInternal() && len(o.Topics) == 0 {
+			report.Unsaved = append(report.Unsaved, t.Name)
+			continue
+		}
 		if err := saveTopic(ctx, o.Source, t, files, report); err != nil {
 			return nil, fmt.Errorf("topic %s: %w", t.Name, err)
 		}
 	}
+	if len(report.Unsaved) > 0 {
+		report.note("These topics of a registry, Connect or Streams have records that only the old cluster has, and are saved only with --topic: %s.", listNames(report.Unsaved))
+	}
+	namesSchemas := slices.ContainsFunc(report.Files, func(f File) bool { return f.NamesSchemas })
+	report.NeedsSchemas = len(report.SchemaIDs) > 0 || (namesSchemas && !hasRegistry(topics))
 	report.Compared = len(topics)
 	return report, reportLaterWrites(ctx, o.Source, topics, report)
 }
@@ -301,18 +336,28 @@ func saveTopic(ctx context.Context, source *inspect.Cluster, t *topic, files *di
 				p.stableEnd, p.name, phrase.Counted(int64(p.highWatermark-p.stableEnd), "offset"))
 		}
 	}
+	namesSchemas := false
 	path, count, err := files.write(ctx, t.Name, func(add func(*client.Record) error) error {
 		return source.Read(ctx, ranges, func(r *client.Record) error {
-			if !t.partitions[r.Partition].end.Lacks(kafka.Offset(r.Offset), transactionalProducerOf(r)) {
+			if !t.lacks(r) {
 				return nil
 			}
+			namesSchemas = namesSchemas || namesSchema(r)
 			return add(r)
 		})
 	})
 	if count > 0 {
-		report.Files = append(report.Files, File{Topic: t.Name, Path: path, Records: count, SourcePartitions: t.Partitions, Partitions: t.promoted.Partitions, Compacted: t.isCompacted})
+		report.Files = append(report.Files, File{Topic: t.Name, Path: path, Records: count, SourcePartitions: t.Partitions, Partitions: t.promoted.Partitions,
+			Compacted: t.isCompacted, Internal: t.isInternal(), NamesSchemas: namesSchemas})
 	}
 	return err
+}
+
+// namesSchema reports whether a record's key or value begins with a schema id, or has one in a header.
+func namesSchema(r *client.Record) bool {
+	key, inKey := lookup.Peek(registryclient.Place{Key: true, Headers: r.Headers}, r.Key)
+	value, inValue := lookup.Peek(registryclient.Place{Headers: r.Headers}, r.Value)
+	return (inKey && !key.Doubtful) || (inValue && !value.Doubtful)
 }
 
 func transactionalProducerOf(r *client.Record) kafka.ProducerID {

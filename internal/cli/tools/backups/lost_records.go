@@ -3,6 +3,7 @@ package backups
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"barnabas/internal/backup/lostrecords"
@@ -102,11 +103,20 @@ func printLostRecords(s *session, report *lostrecords.Report, servers string) {
 	}
 	printFirstLines(s, "Note: ", report.Notes)
 	printFirstLines(s, "UNKNOWN: ", report.Unknown)
+	if report.NeedsSchemas {
+		s.Printf("Before you produce any record again, start the old registry, and copy the schemas that only it has:\n")
+		s.Printf("  barnabas schema copy --from OLD-REGISTRY-URL --registry NEW-REGISTRY-URL --execute\n")
+	}
+	toProduce := slices.IndexFunc(report.Files, func(f lostrecords.File) bool { return !f.Internal })
 	switch {
-	case total > 0:
-		first := report.Files[0]
+	case toProduce >= 0:
+		first := report.Files[toProduce]
 		s.Printf("Saved %s that only the old cluster has. They follow newer records if you produce them again, once for each file:\n", phrase.Counted(total, "record"))
 		s.Printf("  barnabas produce %s %s -b %s %s\n", tool.Printable(first.Topic), tool.Printable(first.Path), servers, asTheyAre)
+	case total > 0:
+		s.Printf("Saved %s that only the old cluster has.\n", phrase.Counted(total, "record"))
+	case len(report.Unknown) == 0 && len(report.Unsaved) > 0:
+		s.Printf("The old cluster has no record that the other topics lack. No file was written.\n")
 	case len(report.Unknown) == 0:
 		s.Printf("The old cluster has no record that these topics lack. No file was written.\n")
 	default:
@@ -120,6 +130,8 @@ func printLostRecords(s *session, report *lostrecords.Report, servers string) {
 // describeProducing says what a user must know before producing a file.
 func describeProducing(f lostrecords.File) (text string) {
 	switch {
+	case f.Internal:
+		return "; do not produce them, because the topic holds the state of a registry, Connect or Streams"
 	case f.Partitions == 0:
 		text = "; first create the topic, with " + phrase.Counted(int(f.SourcePartitions), "partition")
 	case f.Partitions < f.SourcePartitions:
