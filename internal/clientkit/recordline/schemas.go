@@ -58,6 +58,11 @@ type Reader struct {
 	hashes fingerprints
 	warned map[string]bool
 
+	// subjects says which of the topic's subjects exist. checkedRefs has the schemas that bytes have named, unless
+	// those were refused.
+	subjects    map[string]bool
+	checkedRefs map[lookup.Ref]bool
+
 	// found has the schemas that lines have named. versions has the ids of subjects by their hashes, and searched
 	// counts those.
 	found    bounded.Map[namedSchema, foundSchema]
@@ -118,8 +123,7 @@ func (r *Reader) codec(ctx context.Context, sourceTopic string, at registryclien
 	case (d.format == "protobuf" || d.format == "") && r.Definitions != nil && key.message != "":
 		return MessageCodec(r.Definitions, key.message)
 	case d.format != "" && !d.hasCodec():
-		r.warnIfSubjectExists(ctx, at, key.subject)
-		return nil, nil
+		return nil, r.checkLiteral(ctx, sourceTopic, at, key.subject, d)
 	default:
 		required = d.format != "" || key.message != ""
 	}
@@ -149,13 +153,59 @@ func (r *Reader) namedCodec(ctx context.Context, sourceTopic string, at registry
 	return r.schemaCodec(ctx, key)
 }
 
+// checkLiteral refuses bytes that name a schema which the registry lacks, if the topic's subject shows that consumers
+// will ask for it. A copy keeps such records: one from another topic, or one that names its source's registry.
+func (r *Reader) checkLiteral(ctx context.Context, sourceTopic string, at registryclient.Place, subject string, d datum) error {
+	if r.Registry == nil {
+		return nil
+	}
+	data, err := d.literal()
+	if err != nil {
+		return err
+	}
+	claim, found := lookup.Peek(at, data)
+	if !found || claim.Doubtful {
+		r.warnIfSubjectExists(ctx, at, subject)
+		return nil
+	}
+	if r.Source != nil || r.checkedRefs[claim.Ref] || !r.hasSubject(ctx, subject) {
+		return nil
+	}
+	at.Topic = r.Topic
+	if _, _, err := r.Registry.Split(ctx, at, data); err != nil && !registryclient.IsLookupFailure(err) {
+		if sourceTopic == r.Topic {
+			return SchemaError{fmt.Errorf("it names a schema that this registry lacks, so nobody could decode it; first run barnabas schema copy: %w", err)}
+		}
+		r.warnOnce("Some records name a schema that this registry lacks. They are copied as they are, and cannot be decoded.")
+	}
+	if r.checkedRefs == nil || len(r.checkedRefs) >= maxCodecs {
+		r.checkedRefs = map[lookup.Ref]bool{}
+	}
+	r.checkedRefs[claim.Ref] = true
+	return nil
+}
+
+// hasSubject asks once for each subject. A failure counts as false, because bytes can be written without a registry.
+func (r *Reader) hasSubject(ctx context.Context, subject string) bool {
+	exists, known := r.subjects[subject]
+	if !known {
+		_, err := r.Registry.Versions(ctx, subject)
+		exists = err == nil
+		if r.subjects == nil {
+			r.subjects = map[string]bool{}
+		}
+		r.subjects[subject] = exists
+	}
+	return exists
+}
+
 // warnIfSubjectExists is for the first line whose format rules out a schema. A copy must keep such records, but
 // they may come from a topic without schemas.
 func (r *Reader) warnIfSubjectExists(ctx context.Context, at registryclient.Place, subject string) {
-	if at.Key || r.Warn == nil || r.Registry == nil || !r.isFirst("subject") {
+	if at.Key || r.Warn == nil || !r.isFirst("subject") {
 		return
 	}
-	if _, err := r.Registry.Versions(ctx, subject); err == nil {
+	if r.hasSubject(ctx, subject) {
 		r.warn("The subject %s exists, but values of the lines have no schema, and are written without one. --schema latest encodes them.", subject)
 	}
 }

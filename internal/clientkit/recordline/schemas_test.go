@@ -36,6 +36,12 @@ func TestWhichSchemaEncodesALine(t *testing.T) {
 		"the same for JSON Schema":          {topic: "u", schema: Auto, line: `{"value":1,"valueFormat":"jsonschema"}`, want: outcome{err: "does not exist"}},
 		"the same, but with a message":      {topic: "u", schema: Auto, line: `{"value":1,"valueMessage":"Order"}`, want: outcome{err: "does not exist"}},
 		"the same for Protobuf":             {topic: "u", schema: Auto, line: `{"value":1,"valueFormat":"protobuf","valueMessage":"Order"}`, want: outcome{err: "--proto"}},
+		"bytes with a known id":             {topic: "t", schema: Auto, line: `{"value":"000000000102","valueFormat":"hex"}`, want: outcome{value: framed(1, "\x02")}},
+		"bytes with an unknown id":          {topic: "t", schema: Auto, line: `{"value":"000000000902","valueFormat":"hex"}`, want: outcome{err: "first run barnabas schema copy"}},
+		"the same from another topic":       {topic: "t", schema: Auto, line: `{"topic":"u","value":"000000000902","valueFormat":"hex"}`, want: outcome{value: framed(9, "\x02"), warnings: []string{"registry lacks"}}},
+		"the same with none":                {topic: "t", schema: None, line: `{"value":"000000000902","valueFormat":"hex"}`, want: outcome{value: framed(9, "\x02")}},
+		"the same without a subject":        {topic: "u", schema: Auto, line: `{"value":"000000000902","valueFormat":"hex"}`, want: outcome{value: framed(9, "\x02")}},
+		"bytes that may be an integer":      {topic: "t", schema: Auto, line: `{"value":"0000000009616263","valueFormat":"hex"}`, want: outcome{value: framed(9, "abc"), warnings: []string{"The subject t-value exists"}}},
 		"the latest for hex":                {topic: "t", schema: Latest, line: `{"value":"ff","valueFormat":"hex"}`, want: outcome{err: "it is binary, so --schema"}},
 		"the latest for base64":             {topic: "t", schema: Latest, line: `{"value":"/w==","valueFormat":"base64"}`, want: outcome{err: "it is binary"}},
 	} {
