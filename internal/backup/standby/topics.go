@@ -8,6 +8,8 @@ import (
 	"maps"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"barnabas/client"
 	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/state"
@@ -103,15 +105,22 @@ func (r *round) addTopics(ctx context.Context) error {
 	failures := make([]error, len(wanted))
 	workers.Each(len(wanted), topicsAtATime, func(i int) { failures[i] = r.addTopic(ctx, wanted[i]) })
 	var added []state.ID
+	var tooFewBrokers []string
 	for i, err := range failures {
 		switch {
 		case err == nil:
 			added = append(added, wanted[i])
+		case errors.Is(err, kerr.InvalidReplicationFactor):
+			tooFewBrokers = append(tooFewBrokers, r.point.Topics[wanted[i]].Name)
 		case isRefusal(err):
 			r.fail("Topic %s is not followed, because the standby refuses it: %v", r.point.Topics[wanted[i]].Name, err)
 		default:
 			return err
 		}
+	}
+	if len(tooFewBrokers) > 0 {
+		r.fail("These topics are not followed, because the standby has fewer running brokers than they have replicas: %s. "+
+			"Start more brokers, or set a lower replication.factor in the follower's properties.", listNames(tooFewBrokers))
 	}
 	return await(ctx, r.cluster, func() error {
 		if r.setCurrent(added) {

@@ -44,6 +44,20 @@ func TestAFollowerLeavesOtherTopicsOfTheSameNameAlone(t *testing.T) {
 	}
 }
 
+func TestTooFewBrokersAreReportedOnceWithTheKey(t *testing.T) {
+	t.Parallel()
+	p := startPair(t)
+	p.options.Replicas = 0
+	p.source.CreateTopic("audit", 1)
+	p.source.CreateTopic("orders", 1)
+	p.backUp()
+	status := p.followWithStatus()
+	wantText(t, "failures", status.Failures, "audit, orders. Start more brokers, or set a lower replication.factor")
+	if len(status.Failures) != 1 || status.Topics != 0 {
+		t.Errorf("the status is %+v", status)
+	}
+}
+
 func TestAChangeNeedsTheTopicToBeStillFollowed(t *testing.T) {
 	t.Parallel()
 	p := startPair(t)
