@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"barnabas/client"
+	"barnabas/internal/backup/inspect"
 	"barnabas/internal/backup/state"
 	"barnabas/internal/base/sorting"
 	"barnabas/internal/protocol/adminconn"
@@ -93,4 +96,52 @@ func (s *session) savedTopicOf(t *topic) savedTopic {
 		return saved
 	}
 	return savedTopic{ID: state.ID(t.ID), Source: t.source}
+}
+
+// describeReadersOfReplaced names the groups that are reading topics which a promotion replaces. A consumer keeps its
+// position under the topic's name, so it would go on at that offset of the new topic, and commit it there.
+func describeReadersOfReplaced(ctx context.Context, cluster *inspect.Cluster, topics []string, report *Report) error {
+	if len(topics) == 0 {
+		return nil
+	}
+	groups, err := groupsReading(ctx, cluster, topics)
+	if err != nil {
+		return fmt.Errorf("find the readers of the replaced topics: %w", err)
+	}
+	running := "No group is reading them now."
+	if len(groups) > 0 {
+		running = fmt.Sprintf("These groups are reading them: %s.", listNames(groups))
+	}
+	report.warn("A consumer that keeps running while its topic is replaced skips the new topic's records below its offset. Stop the standby's readers of %s before the promotion, "+
+		"or else stop them afterwards and rewind them with barnabas group reset. %s", listNames(topics), running)
+	return nil
+}
+
+// groupsReading returns the consumer groups with a member that is assigned one of some topics, in order.
+func groupsReading(ctx context.Context, cluster *inspect.Cluster, topics []string) (ids []string, err error) {
+	listed, err := cluster.Admin.ListGroups(ctx, client.GroupFilter{})
+	if err != nil {
+		return nil, err
+	}
+	var active []string
+	for _, g := range listed {
+		if g.Protocol == "consumer" && g.State != "Empty" && g.State != "Dead" {
+			active = append(active, g.GroupID)
+		}
+	}
+	described, err := cluster.Admin.DescribeConsumerGroups(ctx, active...)
+	for _, failure := range adminconn.SplitErrors(err) {
+		if !errors.Is(failure, client.ErrUnknownGroup) {
+			return nil, failure
+		}
+	}
+	readsTopics := func(m client.MemberDescription) bool {
+		return slices.ContainsFunc(m.Assignment, func(p client.TopicPartition) bool { return slices.Contains(topics, p.Topic) })
+	}
+	for _, id := range sorting.Keys(described) {
+		if slices.ContainsFunc(described[id].Members, readsTopics) {
+			ids = append(ids, id)
+		}
+	}
+	return ids, nil
 }

@@ -118,7 +118,9 @@ func (e *execution) prepare(ctx context.Context) (*Report, error) {
 	// The deleted topics are checked before catchUp, which removes any of them whose name the source has used
 	// again. The standby may have the only copy of such a topic.
 	replaced := e.newReport()
-	e.describeDeleted(replaced)
+	if err := e.describeDeleted(ctx, replaced); err != nil {
+		return nil, err
+	}
 	if len(replaced.Problems) > 0 {
 		return replaced, errProblems
 	}

@@ -157,7 +157,9 @@ func (p *promotion) plan(ctx context.Context) (*Report, error) {
 		p.describeWindow(report, plan)
 		p.describeSharedGroups(report, part, point)
 	}
-	p.describeDeleted(report)
+	if err := p.describeDeleted(ctx, report); err != nil {
+		return nil, err
+	}
 	if len(p.Topics) > 0 {
 		report.note("The standby creates no topic automatically until all its topics are promoted. Create the topics that the promoted applications need.")
 	}
@@ -248,11 +250,11 @@ func (p *promotion) describeLag(report *Report) {
 }
 
 // describeDeleted offers the topics that the source has deleted and the standby has kept.
-func (p *promotion) describeDeleted(report *Report) {
+func (p *promotion) describeDeleted(ctx context.Context, report *Report) error {
 	if p.Deleted {
-		return
+		return nil
 	}
-	var kept []string
+	var kept, replaced []string
 	for _, t := range deletedAtSource(p.topics, p.newest) {
 		deletion, inBackup := p.newest.Deleted[t.source]
 		_, _, nameInUse := p.newest.TopicNamed(t.Name)
@@ -264,6 +266,7 @@ func (p *promotion) describeDeleted(report *Report) {
 			report.problem("The source deleted topic %s, and has a new topic with that name, whose records only the backup has. "+
 				"Promote the old one first with --topic %[1]s --deleted, or use --exclude, or delete it on the standby to get the new one empty.", t.Name)
 		case inBackup:
+			replaced = append(replaced, t.Name)
 			report.warn("The source deleted topic %s by %s, and has a new topic with that name. The standby has the old one. This promotion replaces it by the new one, which it loads from the backup. "+
 				"To promote the old one instead, first run the promotion with --topic %[1]s --deleted. Afterwards only barnabas cluster restore --topic %[1]s --generation %[3]d --as NAME brings it back.",
 				t.Name, formatTime(deletion.Noticed), deletion.LastPoint)
@@ -274,6 +277,7 @@ func (p *promotion) describeDeleted(report *Report) {
 	if len(kept) > 0 {
 		report.warn("The source has deleted these topics, and the standby still has them: %s. A promotion with --deleted opens them. Until you do that or delete them, clients cannot use their names.", listNames(kept))
 	}
+	return describeReadersOfReplaced(ctx, p.Cluster, replaced, report)
 }
 
 // describeSharedGroups names the groups that also read topics which stay behind.

@@ -101,7 +101,8 @@ func judgeDeleted(problems *problemList, deleted []standby.DeletedTopic) {
 	const rescue = "If a deletion was a mistake, run barnabas cluster promote --topic NAME --deleted. "
 	if len(blocking) > 0 {
 		problems.add(status.Warning, fmt.Sprintf("Topics that the source has deleted and created again, of which the standby has only the old one: %d.", len(blocking)),
-			rescue+"Otherwise delete the old topic on the standby, so that the new one is followed.", blocking...)
+			rescue+"Otherwise delete the old topic on the standby, so that the new one is followed. "+
+				"Stop its readers there before that, and before it expires, because they would go on at their offsets in the new one.", blocking...)
 	}
 	if len(kept) > 0 {
 		problems.add(status.Note, fmt.Sprintf("Topics that the source has deleted and the standby still has: %d.", len(kept)),

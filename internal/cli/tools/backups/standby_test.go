@@ -248,6 +248,31 @@ func TestAPromotionOffersADeletedTopicWhoseNameWasUsedAgain(t *testing.T) {
 	target.wantRecords("unused", "0:new")
 }
 
+func TestAPromotionNamesTheGroupsThatReadAReplacedTopic(t *testing.T) {
+	t.Parallel()
+	source := startPlainSite(t)
+	target := startPlainSite(t)
+	for _, name := range []string{"re", "stays"} {
+		source.createKnown(name, 1)
+		source.write(name, "old")
+	}
+	source.copyAll()
+	target.follow(source)
+	for group, topic := range map[string]string{"s1": "re", "s2": "stays"} {
+		consumer := target.join(group, topic)
+		defer func() { check(t, consumer.Close()) }()
+	}
+	source.deleteTopic("re")
+	source.createKnown("re", 1)
+	source.write("re", "new", "newer")
+	source.copyAll()
+	target.follow(source)
+	const warning = "These groups are reading them: s1."
+	wantNoText(t, target.promote(source, "--source-lost --topic stays", 0), "are reading")
+	target.promote(source, "--source-lost --topic re", 0, warning)
+	target.promoteAsLost(source, "--topic re", warning)
+}
+
 func TestTheFollowerChangesNothingThatItDidNotCreate(t *testing.T) {
 	t.Parallel()
 	source := startPlainSite(t, withACLs()...)
