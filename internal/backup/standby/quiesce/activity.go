@@ -16,6 +16,8 @@ const (
 	maxAwaitedPause = 75 * time.Second
 	// awaitedPauses is how many usual pauses a silence must last.
 	awaitedPauses = 2
+	// steadyPauses is how many short pauses in a row are steady writing, and no burst.
+	steadyPauses = 8
 	// resolution is the time within which writes count as one.
 	resolution = time.Second
 	// maxTimes is how many times are kept for each name.
@@ -64,14 +66,16 @@ func (a Activity) Last(name string) time.Time { return a[name][len(a[name])-1] }
 
 // UsualPause returns the length that the pauses had, or exceeded, during half of the time between the first and
 // the last write. It is zero after a single write. A plain median would be near zero for a producer that sends a
-// burst every 15 seconds, and the maximum would take one outage of a busy producer for its habit.
+// burst every 15 seconds, and the maximum would take one outage of a busy producer for its habit. Gaps do not count.
 func (a Activity) UsualPause(name string) time.Duration {
 	times := a[name]
 	var pauses []time.Duration
-	var total time.Duration
 	for i := 1; i < len(times); i++ {
-		pause := times[i].Sub(times[i-1])
-		pauses = append(pauses, pause)
+		pauses = append(pauses, times[i].Sub(times[i-1]))
+	}
+	pauses = withoutGaps(pauses)
+	var total time.Duration
+	for _, pause := range pauses {
 		total += pause
 	}
 	slices.Sort(pauses)
@@ -83,6 +87,23 @@ func (a Activity) UsualPause(name string) time.Duration {
 		}
 	}
 	return 0
+}
+
+// withoutGaps removes the gaps from some pauses, which begin with the oldest. A gap is over four times as long as
+// each of the last steadyPauses, and no other pause is within a quarter of its length.
+func withoutGaps(pauses []time.Duration) (kept []time.Duration) {
+	if len(pauses) <= steadyPauses {
+		return pauses
+	}
+	steady := slices.Max(pauses[len(pauses)-steadyPauses:])
+	for i, pause := range pauses {
+		isSimilar := func(other time.Duration) bool { return (other - pause).Abs() <= pause/4 }
+		recurs := slices.ContainsFunc(pauses[:i], isSimilar) || slices.ContainsFunc(pauses[i+1:], isSimilar)
+		if pause <= 4*steady || recurs {
+			kept = append(kept, pause)
+		}
+	}
+	return kept
 }
 
 // IdleTime returns how long a name must be without a write before its writers count as stopped.
