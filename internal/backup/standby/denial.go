@@ -128,16 +128,21 @@ func (d denialPlan) describe(ctx context.Context, p *promotion, report *Report) 
 
 // leftOverDenials returns the denials at the source that no finished promotion is known to need.
 func leftOverDenials(ctx context.Context, p *promotion) []client.ACL {
+	wanted := wantedDenials(p.Selection, p.record.Parts[0], p.newest)
+	isFirstPromotion := p.number == 0
+	return slices.DeleteFunc(denialsOfPromotions(ctx, p), func(acl client.ACL) bool {
+		isUnneeded := isFirstPromotion || slices.Contains(wanted, acl)
+		return !isUnneeded
+	})
+}
+
+// denialsOfPromotions returns the denials at the source that any promotion of this standby has created.
+func denialsOfPromotions(ctx context.Context, p *promotion) []client.ACL {
 	if len(p.saved.denials) == 0 {
 		return nil
 	}
-	present, _ := p.Source.Admin.DescribeACLs(ctx, client.ACLFilter{Permission: "DENY"}) // Only a warning depends on them.
-	wanted := wantedDenials(p.Selection, p.record.Parts[0], p.newest)
-	isFirstPromotion := p.number == 0
-	return slices.DeleteFunc(present, func(acl client.ACL) bool {
-		isUnneeded := isFirstPromotion || slices.Contains(wanted, acl)
-		return !p.saved.denials[state.ACL(acl)] || !isUnneeded
-	})
+	present, _ := p.Source.Admin.DescribeACLs(ctx, client.ACLFilter{Permission: "DENY"}) // Only a message depends on them.
+	return slices.DeleteFunc(present, func(acl client.ACL) bool { return !p.saved.denials[state.ACL(acl)] })
 }
 
 // denyWrites creates the denials that this run has not created yet, and reports whether there were any. It saves
@@ -206,7 +211,13 @@ func describeOutcome(ctx context.Context, p *promotion, point state.Point, compa
 	// After an error the effect is Missing, for which nothing is claimed.
 	effect, _ := quiesce.FindEffect(ctx, p.Source, wantedDenials(p.Selection, of, point), promotedTopics(of, point))
 	created := slices.DeleteFunc(ownDenials(p, point), func(acl client.ACL) bool { return !p.saved.denials[state.ACL(acl)] })
-	if effect != quiesce.Missing && len(created) > 0 {
+	if effect == quiesce.Missing {
+		created = nil
+	}
+	if !p.saved.awaitsPromotion(point) {
+		created = append(created, slices.DeleteFunc(denialsOfPromotions(ctx, p), func(acl client.ACL) bool { return slices.Contains(created, acl) })...)
+	}
+	if len(created) > 0 {
 		report.note("The source has ACLs that deny writes. To use it again, run: %s", quiesce.RemovalCommand(p.SourceConnection, created))
 	}
 	if len(report.Losses) > 0 {

@@ -303,8 +303,8 @@ var standbyFaults = []fault{
 	{
 		name:    "denial_not_reported",
 		file:    standbyDir + "/denial.go",
-		is:      "&& len(created) > 0 {",
-		becomes: "&& len(created) > 0 && !PLANTED {",
+		is:      "if len(created) > 0 {",
+		becomes: "if len(created) > 0 && !PLANTED {",
 		test:    "TestTheDenialOfWritesStaysAtTheSource",
 		testDir: backupTools,
 	},

@@ -99,7 +99,7 @@ func TestAPlannedPromotionDeniesWritesAndCommitsByDefault(t *testing.T) {
 			t.Fatalf("%s: exit code %d\n%s%s", command, exit, stdout, stderr)
 		}
 	}
-	testwait.Equal(t, "the denials, of which the first promotion's stays", 1, source.countDenials)
+	testwait.Equal(t, "the denials of both promotions", 0, source.countDenials)
 	check(t, errors.Join(send("orders"), commit()))
 	target.promote(source, planned+mover+" --execute", 2, "lacks them: ", "orders", "repeat that on the standby: billing")
 }
