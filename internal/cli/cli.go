@@ -149,11 +149,23 @@ func waits(name string, f func([]string, tool.IO) int) func(context.Context, []s
 	}
 }
 
+// reportsInterruption is waits for a tool that must still say, after it was stopped, what it has changed and undone.
+func reportsInterruption(name string, f func([]string, tool.IO) int) func(context.Context, []string, Streams) int {
+	return func(ctx context.Context, args []string, s Streams) int {
+		line := progress.Start(s.Stderr, name)
+		defer line.Close()
+		return exitCode(ctx, f(args, tool.IO{Context: ctx, Stdin: s.Stdin, Progress: line.Set, Stdout: line.Before(s.Stdout), Stderr: line.Before(s.Stderr)}))
+	}
+}
+
 // clusterCommand runs rebalance and drain without the progress line, which would overwrite
 // their question. They print their own progress, and a last message when they are stopped.
 func clusterCommand(ctx context.Context, args []string, s Streams) int {
 	if len(args) > 0 && slices.Contains(rebalance.Commands(), args[0]) {
 		return direct(rebalance.Run)(ctx, args, s)
+	}
+	if len(args) > 0 && args[0] == "promote" {
+		return reportsInterruption("cluster promote", backups.Run)(ctx, args, s)
 	}
 	if len(args) > 0 && slices.Contains(backups.Commands(), args[0]) {
 		return waits("cluster "+args[0], backups.Run)(ctx, args, s)

@@ -68,6 +68,10 @@ func preparePromote(set *options.Set) (func(*session) (int, error), error) {
 	err := errors.Join(checkPromotionStore(set), checkKindOfPromotion(set), tool.Excludes(set, "topic", "exclude"), marginErr, replicasErr, configsErr, timeoutErr, sourceErr)
 	return func(s *session) (int, error) {
 		exit, err := runPromote(s, set, o)
+		if err != nil && s.Context.Err() != nil {
+			s.Errorf("Interrupted: %s\n", tool.Printable(err.Error()))
+			return 1, nil
+		}
 		return exit, offerStandbyAlone(s, set, o, err)
 	}, err
 }
@@ -189,9 +193,6 @@ func describePromoted(t *restore.Topic) string {
 func executePromotion(s *session, o standby.PromotionOptions, plan *standby.Report) (*standby.Report, error) {
 	began := time.Now()
 	result, err := standby.Promote(s.Context, o)
-	if err != nil && s.Context.Err() != nil {
-		s.Errorf("Interrupted: %s\n", tool.Printable(err.Error())) // An interrupted tool prints no error.
-	}
 	if result == nil {
 		return plan, err
 	}
