@@ -75,14 +75,14 @@ func (a *admin) readUsers(ctx context.Context, s *settings) {
 // findHiddenTopics records a lack if there may be topics that the backup has no permission to describe.
 func (a *admin) findHiddenTopics(ctx context.Context, s *settings, listed map[string]inspect.Topic) {
 	hidden, err := a.HiddenTopics(ctx, s.access.ACLs, listed, func(name string) bool { return !isInternal(name) && a.scope.includes(name) })
-	if !s.checkRead("the topics that the principal may not describe", err) {
+	if !s.checkRead(state.LacksHiddenTopics, err) {
 		return
 	}
 	if slices.Contains(hidden, inspect.AbsentTopic) {
-		s.lack("the topics that the principal may not describe", errors.New("listing all needs DESCRIBE on the topic *"))
+		s.lack(state.LacksHiddenTopics, errors.New("listing all needs DESCRIBE on the topic *"))
 		return
 	}
 	for _, name := range hidden {
-		s.lack("any topic with a name such as "+name, errors.New("the principal may not describe it"))
+		s.lack(state.LacksHiddenTopic+name, errors.New("the principal may not describe it"))
 	}
 }

@@ -177,7 +177,7 @@ func (r *round) diagnoseTopic(t *topic) {
 		p := t.partitions[i]
 		r.setOldestMissing(p)
 		if p.isDenied() && t.metadataErr == nil {
-			r.lack("the records of topic "+t.Name, p.err)
+			r.lack(state.LacksRecords+t.Name, p.err)
 		} else if p.err != nil && t.metadataErr == nil {
 			r.lack("the newest records of partition "+p.String(), p.err)
 		}

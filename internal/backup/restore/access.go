@@ -154,7 +154,7 @@ func (r *accessPlanner) confineACLs(present []client.ACL) {
 	if confine == nil {
 		return
 	}
-	allowed, warnings := confine(r.access.acls)
+	allowed, warnings := confine(r.access.acls, present)
 	r.Warnings = append(r.Warnings, warnings...)
 	missing := map[client.ACL]bool{}
 	for _, acl := range allowed {

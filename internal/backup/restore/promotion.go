@@ -17,7 +17,7 @@ type Promotion struct {
 	// Omits reports whether an ACL of the point must not be restored.
 	Omits func(client.ACL) bool
 	// Confine returns what the standby may get in place of the ACLs that it lacks, and warnings about the differences.
-	Confine func(missing []client.ACL) (allowed []client.ACL, warnings []string)
+	Confine func(missing, present []client.ACL) (allowed []client.ACL, warnings []string)
 	// DrainedShares has the positions of share groups that have finished all records, and so start at the log end.
 	DrainedShares map[state.PositionKey]bool
 	// SourceHasStopped is set if the source is known to have nothing that the point lacks. No schema

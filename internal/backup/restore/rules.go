@@ -33,7 +33,7 @@ type Rules struct {
 	// omitsACL, unless nil, reports whether an ACL of the point must not be restored.
 	omitsACL func(client.ACL) bool
 	// confineACLs, unless nil, replaces the ACLs that the target lacks by those that it may get, and explains that.
-	confineACLs func(missing []client.ACL) (allowed []client.ACL, warnings []string)
+	confineACLs func(missing, present []client.ACL) (allowed []client.ACL, warnings []string)
 	// keepsACLPatterns restores the prefixes and wildcards that apply to selected topics, and no literal copies.
 	keepsACLPatterns bool
 	// settingsWithTopics restores the cluster's defaults and the readers' configurations with selected topics too.

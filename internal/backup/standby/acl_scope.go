@@ -16,6 +16,8 @@ import (
 //
 //   - An ALLOW whose prefix or wildcard covers such a topic is created only as literal ACLs of the selected topics.
 //     Until the first promotion, that also replaces one which was created before a service's topic appeared.
+//   - A promotion creates the pattern itself if the only such topics were promoted earlier, and it allows nothing that
+//     an operator has revoked. So a move in several steps ends with the same patterns as a move in one.
 //   - A DENY that covers such a topic leaves a literal DENY on it when it is deleted.
 //   - After the first promotion, an ACL that a writer has created and an operator has deleted is not created again.
 //   - After the first promotion, a follower changes only the ACLs of followed topics, because the standby has
@@ -30,6 +32,10 @@ type aclScope struct {
 	// ownServices are those of the others in which a registry or Connect of the standby keeps its state. It is empty
 	// after the first promotion.
 	ownServices []string
+	// promoted are those of the others that were promoted by name and are still the same topics, and awaited those
+	// that a promotion of chosen topics leaves to a later one.
+	promoted, awaited []string
+	isPromotion       bool
 	// onlySelected leaves alone each ACL that is not about selected topics alone.
 	onlySelected bool
 }
@@ -49,14 +55,21 @@ func followerACLScope(saved *savedState, topics map[string]*topic, point state.P
 }
 
 // promotionACLScope selects the topics that a promotion opens, or has opened before an interruption.
-func promotionACLScope(saved *savedState, topics map[string]*topic, point state.Point, selects func(name string) bool) aclScope {
+func promotionACLScope(saved *savedState, topics map[string]*topic, point state.Point, of part) aclScope {
 	selected := map[string]bool{}
+	var awaited []string
 	for _, inPoint := range point.Topics {
 		t := topics[inPoint.Name]
 		isOwn := t != nil && !t.followed && saved.topics[t.Name].ID != state.ID(t.ID)
-		selected[inPoint.Name] = isFollowable(inPoint) && selects(inPoint.Name) && !isOwn
+		selected[inPoint.Name] = isFollowable(inPoint) && of.selects(inPoint.Name) && !isOwn
+		if t != nil && t.followed && len(of.Topics) > 0 && !of.selects(t.Name) && !saved.isWholePromoted() {
+			awaited = append(awaited, t.Name)
+		}
 	}
-	return newACLScope(saved, topics, selected)
+	s := newACLScope(saved, topics, selected)
+	s.awaited = awaited
+	s.isPromotion = true
+	return s
 }
 
 func newACLScope(saved *savedState, topics map[string]*topic, selected map[string]bool) aclScope {
@@ -70,6 +83,14 @@ func newACLScope(saved *savedState, topics map[string]*topic, selected map[strin
 	s.others = slices.DeleteFunc(s.others, func(name string) bool { return selected[name] || isInternalTopic(name) })
 	sorting.Sort(s.others)
 	s.others = slices.Compact(s.others)
+	for _, earlier := range saved.promotions {
+		if !earlier.Deleted {
+			isNoLongerTheSources := func(name string) bool {
+				return selected[name] || (topics[name] != nil && !saved.hasReleased(topics, name))
+			}
+			s.promoted = append(s.promoted, slices.DeleteFunc(slices.Clone(earlier.Topics), isNoLongerTheSources)...)
+		}
+	}
 	if len(saved.promotions) == 0 {
 		s.ownServices = slices.DeleteFunc(slices.Clone(s.others), func(name string) bool { return topics[name].followed || !isServiceTopic(name) })
 	}
@@ -112,22 +133,71 @@ func (s aclScope) wasDeletedByOperator(missing client.ACL) bool {
 	return len(s.saved.promotions) > 0 && s.saved.acls[state.ACL(missing)]
 }
 
+// revocations returns the ALLOWs that an operator has deleted.
+func (s aclScope) revocations(present []client.ACL) (revoked []client.ACL) {
+	exists := setOfACLs(present)
+	for saved := range s.saved.acls {
+		if acl := client.ACL(saved); acl.Permission == "ALLOW" && !exists[acl] && s.wasDeletedByOperator(acl) {
+			revoked = append(revoked, acl)
+		}
+	}
+	return revoked
+}
+
+// obstacles returns the topics that keep an ALLOW from being created now, and those of them that will still do so
+// in the last promotion.
+func (s aclScope) obstacles(acl client.ACL, revocations []client.ACL) (now, lasting []string) {
+	isRevoked := func(name string) bool {
+		return slices.ContainsFunc(revocations, func(revoked client.ACL) bool {
+			sharesUsers := revoked.Principal == acl.Principal || revoked.Principal == "User:*" || acl.Principal == "User:*"
+			return sharesUsers && apply.Covers(revoked, name)
+		})
+	}
+	others := covered(acl, s.others)
+	if namesOneTopic(acl) || len(others) == 0 {
+		return others, others
+	}
+	lasting = slices.DeleteFunc(covered(acl, s.selected), func(name string) bool { return !isRevoked(name) })
+	for _, name := range others {
+		isPromoted := slices.Contains(s.promoted, name)
+		switch {
+		case isRevoked(name) || (!isPromoted && !slices.Contains(s.awaited, name)):
+			lasting = append(lasting, name)
+		case !isPromoted || !s.isPromotion:
+			now = append(now, name)
+		}
+	}
+	return append(now, lasting...), lasting
+}
+
 // confine returns what the standby may get in place of some ACLs that it lacks, and a sentence for each difference.
-func (s aclScope) confine(missing []client.ACL) (allowed []client.ACL, warnings []string) {
+func (s aclScope) confine(missing, present []client.ACL) (allowed []client.ACL, warnings []string) {
+	revocations := s.revocations(present)
 	for _, acl := range missing {
-		others := covered(acl, s.others)
+		others, lasting := s.obstacles(acl, revocations)
 		switch {
 		case s.wasDeletedByOperator(acl):
 			warnings = append(warnings, fmt.Sprintf("This ACL of the source has been deleted on the standby, and is not created again: %s", acl))
 		case acl.Permission != "ALLOW" || len(others) == 0:
 			allowed = append(allowed, acl)
 		case !namesOneTopic(acl):
-			allowed = append(allowed, slices.DeleteFunc(literals(acl, covered(acl, s.selected)), s.wasDeletedByOperator)...)
-			warnings = append(warnings, fmt.Sprintf("An ACL of the source would also open other topics of the standby: %s. So each of the source's topics gets a literal "+
-				"copy, and topics that are created later get none. If it should apply to all of them, create it on the standby: %s", listNames(others), acl))
+			copies := slices.DeleteFunc(literals(acl, covered(acl, s.selected)), s.wasDeletedByOperator)
+			allowed = append(allowed, copies...)
+			if len(lasting) > 0 || len(copies) > 0 {
+				warnings = append(warnings, describeCopies(acl, lasting))
+			}
 		}
 	}
 	return allowed, warnings
+}
+
+// describeCopies says why a pattern is replaced by literal copies, and for how long.
+func describeCopies(pattern client.ACL, lastingObstacles []string) string {
+	if len(lastingObstacles) == 0 {
+		return fmt.Sprintf("An ACL of the source covers both promoted and followed topics, so they have literal copies until the last of them is promoted: %s", pattern)
+	}
+	return fmt.Sprintf("An ACL of the source would also open other topics of the standby: %s. So each of the source's topics gets a literal "+
+		"copy, and topics that are created later get none. If it should apply to all of them, create it on the standby: %s", listNames(lastingObstacles), pattern)
 }
 
 // aclPlan is the changes that bring the ACLs of a scope up to a point.
@@ -148,7 +218,7 @@ func (s aclScope) plan(point state.Access, present []client.ACL) (p aclPlan) {
 			revoked = append(revoked, acl)
 		}
 	}
-	allowed, warnings := s.confine(missing)
+	allowed, warnings := s.confine(missing, present)
 	p.warnings = warnings
 	wanted := map[client.ACL]bool{}
 	for _, acl := range allowed {
@@ -180,6 +250,13 @@ func (s aclScope) plan(point state.Access, present []client.ACL) (p aclPlan) {
 		}
 	}
 	return p
+}
+
+// replaces reports whether the plan creates a pattern that allows all that a literal ACL does.
+func (p *aclPlan) replaces(literal client.ACL) bool {
+	return namesOneTopic(literal) && slices.ContainsFunc(p.missing, func(pattern client.ACL) bool {
+		return apply.Covers(pattern, literal.ResourceName) && apply.Literal(pattern, literal.ResourceName) == literal
+	})
 }
 
 // opensService reports whether a writer has created a pattern that allows access to the topic of a service.

@@ -165,3 +165,71 @@ func TestARegistryThatStartsAfterTheFollowerIsNotOpenedByAWildcard(t *testing.T)
 	must(Promote(t.Context(), p.promotionOptions(Selection{Topics: []string{"orders"}})))
 	p.wantACLs(parseACLs("+orders +connect-configs +connect*")...)
 }
+
+func TestAMoveInStepsEndsWithTheSourcesPatterns(t *testing.T) {
+	t.Parallel()
+	revoke := func(acl string) func(*pair) {
+		return func(p *pair) { must(p.options.Cluster.Admin.DeleteACLs(p.t.Context(), parseACLs(acl)[0].Filter())) }
+	}
+	for name, c := range map[string]struct {
+		between      func(*pair)
+		last         Selection
+		want, warned string
+	}{
+		"the rest":                    {between: func(*pair) {}, want: "+* +shop* +bill"},
+		"the last topic":              {between: func(*pair) {}, last: Selection{Topics: []string{"shop1"}}, want: "+* +shop* +bill"},
+		"revoked on a promoted topic": {between: revoke("+bill"), want: "+shop* +shop1", warned: "topics of the standby: bill."},
+		"revoked on a followed topic": {between: revoke("+shop1"), want: "+shop* +bill", warned: "topics of the standby: shop1."},
+		"a topic of the standby's own": {want: "+shop* +shop1 +bill", warned: "topics of the standby: own.", between: func(p *pair) {
+			check(p.t, p.options.Cluster.Admin.CreateTopics(p.t.Context(), client.NewTopic{Name: "own", Partitions: 1}))
+		}},
+		"one with a promoted name": {want: "+shop* +shop1 +bill", warned: "topics of the standby: bill.", between: func(p *pair) {
+			check(p.t, p.options.Cluster.Admin.DeleteTopics(p.t.Context(), "bill"))
+			check(p.t, p.options.Cluster.Admin.CreateTopics(p.t.Context(), client.NewTopic{Name: "bill", Partitions: 1}))
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			p := startPair(t, withAuthorizer()...)
+			promote := func(s Selection, warned string) {
+				t.Helper()
+				for _, report := range []*Report{must(PlanPromotion(t.Context(), p.promotionOptions(s))), must(Promote(t.Context(), p.promotionOptions(s)))} {
+					aboutACLs := slices.DeleteFunc(report.Warnings, func(text string) bool { return !strings.Contains(text, "ACL") })
+					wantText(t, "warnings", aboutACLs, warned)
+					if len(aboutACLs) > 1 {
+						t.Errorf("the warnings are %q, and only the wildcard needs one", aboutACLs)
+					}
+				}
+			}
+			p.source.CreateTopic("bill", 1)
+			p.source.CreateTopic("shop1", 1)
+			p.backUp()
+			p.followWithStatus()
+			p.source.Other.Access = accessWith("+* +shop*")
+			p.backUp()
+			promote(Selection{Topics: []string{"bill"}}, "until the last of them is promoted")
+			p.wantACLs(parseACLs("+bill")...)
+			p.followWithStatus()
+			p.wantACLs(parseACLs("+bill +shop1 +shop*")...)
+			c.between(p)
+			p.awaitBroker()
+			promote(c.last, c.warned)
+			p.wantACLs(parseACLs(c.want)...)
+		})
+	}
+}
+
+func TestOnlyARevocationForItsUsersKeepsAPatternFromAPromotedTopic(t *testing.T) {
+	scope := aclScope{others: []string{"inv"}, promoted: []string{"inv"}, isPromotion: true}
+	for _, c := range []struct {
+		pattern, revoked string
+		want             int
+	}{{"User:a", "User:a", 1}, {"User:a", "User:*", 1}, {"User:*", "User:a", 1}, {"User:a", "User:b", 0}} {
+		acls := parseACLs("+* +in*")
+		acls[0].Principal = c.pattern
+		acls[1].Principal = c.revoked
+		if now, _ := scope.obstacles(acls[0], acls[1:]); len(now) != c.want {
+			t.Errorf("%+v: the obstacles are %v", c, now)
+		}
+	}
+}

@@ -54,7 +54,7 @@ func (r *round) followAccess(ctx context.Context) error {
 
 func (r *round) aclScope() aclScope {
 	if r.grantsOnlySelected {
-		return promotionACLScope(r.saved, r.topics, r.point, r.selects)
+		return promotionACLScope(r.saved, r.topics, r.point, r.promotes)
 	}
 	return followerACLScope(r.saved, r.topics, r.point)
 }

@@ -159,7 +159,7 @@ func TestALaterPromotionListsTheACLsThatItDeletes(t *testing.T) {
 		later.record.Parts = []part{{}}
 		c.change(later)
 		report := later.newReport()
-		check(t, later.describeRevokedACLs(t.Context(), report))
+		check(t, later.describeACLChanges(t.Context(), report))
 		wantText(t, name, report.Warnings, c.want)
 	}
 }

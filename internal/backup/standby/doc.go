@@ -44,7 +44,8 @@
 //  10. Clients can read a followed topic only after its load, and only while the standby has its ACLs.
 //  11. While a topic is readable, each group that has a position in it at the point is closed. A group that reads a
 //     promoted topic is never closed again, and keeps its positions there.
-//  12. No change of an ACL opens a topic of the standby's own, or a promoted one. A promotion opens only its own topics.
+//  12. No change of an ACL opens a topic of the standby's own, or allows again what an operator has revoked. A follower
+//     opens no promoted topic, and a promotion no topic that it leaves followed.
 //
 // # Files
 //
@@ -71,6 +72,7 @@
 //	quotas.go       follows quotas
 //	promotion.go    the request, the report, and which points are promoted
 //	promotion_plan.go     what a promotion tells its user, and the restores that it runs
+//	left_behind.go        refuses a planned move of a cluster whose backup lacks topics
 //	promotion_execute.go  the order of its changes
 //	promotion_alone.go    a promotion from the saved point, without the backup
 //	follower_state.go     what a comparison must know of the follower

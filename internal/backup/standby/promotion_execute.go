@@ -58,6 +58,8 @@ func Promote(ctx context.Context, o PromotionOptions) (report *Report, err error
 	err = role.run(ctx)
 	if ctx.Err() != nil && workErr != nil {
 		err = workErr
+	} else if err != nil && workErr == nil && report == nil && !p.continues {
+		err = fmt.Errorf("%w: %w", errNothingPromoted, err)
 	}
 	return report, err
 }
@@ -194,7 +196,7 @@ func (e *execution) applyPartsOnce(ctx context.Context) error {
 			return err
 		}
 		e.Progress("bringing the standby to restore point %d", point.Number)
-		within := scope{selects: part.selects, followsAccess: e.followsAccess(), skipACLs: e.skipsACLs(), replicas: e.replicas(), configs: e.record.Configs, rules: promotionRules()}
+		within := scope{selects: part.selects, promotes: part, followsAccess: e.followsAccess(), skipACLs: e.skipsACLs(), replicas: e.replicas(), configs: e.record.Configs, rules: promotionRules()}
 		loaded := 0
 		e.session.imported = func(bytes int) {
 			loaded += bytes

@@ -43,7 +43,7 @@ func PlanPromotion(ctx context.Context, o PromotionOptions) (*Report, error) {
 	}
 	p.describeLag(report)
 	describeLivingSource(p, report)
-	if err := p.describeRevokedACLs(ctx, report); err != nil {
+	if err := p.describeACLChanges(ctx, report); err != nil {
 		return nil, err
 	}
 	if o.Source == nil || p.continues {
@@ -155,6 +155,9 @@ func (p *promotion) plan(ctx context.Context) (*Report, error) {
 		report.Problems = append(report.Problems, plan.Problems...)
 		describeSavedPoint(report, p.view, point)
 		p.describeWindow(report, plan)
+		if p.record.Planned && p.isWhole() && !p.continues {
+			refuseLeftBehind(report, part, point, plan.Topics)
+		}
 		p.describeSharedGroups(report, part, point)
 	}
 	if err := p.describeDeleted(ctx, report); err != nil {
@@ -221,7 +224,7 @@ func (p *promotion) describeStandby(of part, point state.Point) restore.Promotio
 		isRevoked := p.Deleted && !slices.Contains(p.newest.Access.ACLs, state.ACL(acl))
 		return (p.saved.omitsACL(acl) || isRevoked) && !isOfThisPromotion
 	}
-	return restore.Promotion{Topics: topics, Deleted: p.keptDeleted, Omits: omits, Confine: promotionACLScope(p.saved, p.topics, point, of.selects).confine,
+	return restore.Promotion{Topics: topics, Deleted: p.keptDeleted, Omits: omits, Confine: promotionACLScope(p.saved, p.topics, point, of).confine,
 		DrainedShares: p.drainedShares, SourceHasStopped: p.record.Planned}
 }
 
@@ -308,22 +311,40 @@ func (p *promotion) followsAccess() bool {
 	return !p.Deleted
 }
 
-// describeRevokedACLs lists the ACLs that the promotion deletes in a cluster that has clients already.
-func (p *promotion) describeRevokedACLs(ctx context.Context, report *Report) error {
-	isFirstPromotion := p.number == 0
+// describeACLChanges lists the ACLs that the promotion does not copy as they are, and those that it deletes in a
+// cluster that has clients already.
+func (p *promotion) describeACLChanges(ctx context.Context, report *Report) error {
 	appliesACLs := p.followsAccess() && !p.skipsACLs() && !p.newest.Access.ACLsUnknown
-	if isFirstPromotion || p.continues || !appliesACLs {
+	if p.continues || !appliesACLs {
 		return nil
 	}
 	present, err := p.Cluster.Admin.DescribeACLs(ctx, client.ACLFilter{})
 	if errors.Is(err, kerr.SecurityDisabled) {
 		return nil
 	}
-	scope := promotionACLScope(p.saved, p.topics, p.newest, p.record.Parts[0].selects)
-	for _, acl := range scope.plan(p.newest.Access, present).revoked {
-		report.warn("The source has deleted this ACL since an earlier promotion, so it is deleted on the standby too: %s", acl)
+	if err != nil {
+		return err
 	}
-	return err
+	plan := promotionACLScope(p.saved, p.topics, p.newest, p.record.Parts[0]).plan(expectedAccess(ctx, p), present)
+	report.Warnings = append(report.Warnings, slices.DeleteFunc(plan.warnings, func(text string) bool { return slices.Contains(report.Warnings, text) })...)
+	for _, acl := range plan.revoked {
+		if isFirstPromotion := p.number == 0; !isFirstPromotion && !plan.replaces(acl) {
+			report.warn("The source has deleted this ACL since an earlier promotion, so it is deleted on the standby too: %s", acl)
+		}
+	}
+	return nil
+}
+
+// expectedAccess returns the ACLs that a promotion will apply. A planned one waits for a point that has the source's current ones.
+func expectedAccess(ctx context.Context, p *promotion) state.Access {
+	var source sourceState
+	if p.Source != nil {
+		source.readACLs(ctx, p.Source)
+	}
+	if source.acls == nil {
+		return p.newest.Access
+	}
+	return state.Access{ACLs: sorting.KeysFunc(source.acls, func(a, b state.ACL) int { return cmp.Compare(client.ACL(a).String(), client.ACL(b).String()) })}
 }
 
 // listNames joins the first maxNamed names, and counts the others.

@@ -118,6 +118,8 @@ func (s *session) save(ctx context.Context, changes ...change) error {
 type scope struct {
 	// selects reports whether a topic's name is in the scope.
 	selects func(name string) bool
+	// promotes is the part that a promotion applies.
+	promotes part
 	// followsAccess is set if ACLs and quotas are.
 	followsAccess bool
 	skipACLs      bool

@@ -40,6 +40,14 @@ const MaxPause = 30 * time.Second
 // ends.
 const LacksCut = "the newest positions and transactions"
 
+// These begin the entries of Header.Lacks about records that the backup has no permission for. A topic's name and a
+// colon follow the last two.
+const (
+	LacksHiddenTopics = "the topics that the principal may not describe"
+	LacksHiddenTopic  = "any topic with a name such as "
+	LacksRecords      = "the records of topic "
+)
+
 // IsCut reports whether the point's round has read to its end each partition that the backup may read.
 // The point can still lack what the backup has no permission for.
 func (h Header) IsCut() bool {
