@@ -56,7 +56,7 @@ func TestGapIsFilledByTheFirstAcceptedBatch(t *testing.T) {
 	n.replay(endRecord(11, 1000), releaseRecord())
 	expect(t, "the end", n.listOffset("a", kafka.TimestampLatest), "NONE 11 epoch 2")
 	for _, offset := range []int64{11, 500, 1000} {
-		expect(t, "a fetch in the gap", n.fetchAt(offset), "a-0 hw=11")
+		expect(t, "a fetch in the gap", n.fetchAt(offset), fmt.Sprint("a-0 hw=", offset))
 	}
 	expect(t, "a fetch above it", n.fetchAt(1001), "a-0 OFFSET_OUT_OF_RANGE")
 	expect(t, "DeleteRecords", n.deleteRecords("a", 0, -1), "NONE 11")
@@ -179,7 +179,21 @@ func TestFollowerInTheGapIsOutOfRange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := leading(t, 1)
 		n.replay(endRecord(0, 1000))
-		expect(t, "a consumer", n.fetchAt(500), "a-0 hw=0")
+		expect(t, "a consumer", n.fetchAt(500), "a-0 hw=500")
 		expect(t, "a follower", n.puller(2).pull(a0(500)), "a-0 OFFSET_OUT_OF_RANGE")
+	})
+}
+
+func TestOnlyAPositionInTheGapIsReportedAsTheEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := leading(t, 1)
+		n.produce(1, put{topic: "a", records: batch(10, nil)})
+		n.replay(endRecord(10, 1000))
+		n.produce(1, put{topic: "a", records: batch(5, nil)})
+		synctest.Wait()
+		expect(t, "the restored end, which is not committed", n.fetchAt(10), "a-0 hw=0")
+		expect(t, "the first position in the gap", n.fetchAt(11), "a-0 hw=11")
+		expect(t, "the last one", n.fetchAt(1000), "a-0 hw=1000")
+		expect(t, "a new record, which is not committed", n.fetchAt(1001), "a-0 hw=0")
 	})
 }

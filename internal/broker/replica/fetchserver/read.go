@@ -296,6 +296,12 @@ func (e *readEntry) checkOffset(snap *commitlog.Snapshot, imported offsetgap.End
 		return kafka.ErrOffsetOutOfRange
 	}
 	e.setOffsets(snap)
+	if at > snap.HighWatermark() && at > imported.Records && at <= imported.Next {
+		// This consumer has read everything. librdkafka reports that only if the end equals its position,
+		// and other clients would compute a negative lag.
+		e.out.HighWatermark = int64(at)
+		e.out.LastStableOffset = int64(at)
+	}
 	return kafka.ErrNone
 }
 
