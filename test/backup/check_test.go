@@ -197,11 +197,11 @@ func checkSchemas(s *snapshot) error {
 	return nil
 }
 
-// checkEnds rejects an earlier point whose partitions would issue an offset of the newest one again.
-func checkEnds(earlier, newest *snapshot) error {
+// checkNewOffsets rejects an earlier point whose partitions have issued an offset of the newest one again.
+func checkNewOffsets(issued map[partition]int64, newest *snapshot) error {
 	for p, end := range newest.ends {
-		if earlier.ends[p] < end {
-			return fmt.Errorf("%s ends at %d, but the backup knows the offsets up to %d", p, earlier.ends[p], end)
+		if issued[p] < end {
+			return fmt.Errorf("%s continues at %d, but the backup knows the offsets up to %d", p, issued[p], end)
 		}
 	}
 	return nil

@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 type point struct {
@@ -96,10 +98,28 @@ func (d *drill) restoreEarlier(points []point, newest *snapshot) {
 	for _, p := range points {
 		s := d.startSite(d.binary, 1)
 		restored, _ := s.restore(p, "--generation", fmt.Sprint(p.Number), "--replication-factor", "1")
-		if err := checkEnds(restored, newest); err != nil {
+		if err := checkNewOffsets(s.writeToEachPartition(restored), newest); err != nil {
 			d.t.Errorf("point %d: %v", p.Number, err)
 		}
 		s.destroy()
 	}
 	d.t.Logf("restored and checked %d earlier points", len(points))
+}
+
+// writeToEachPartition returns the offsets of the first new records. A log end does not show them, because a
+// restored log skips its unused offsets only when it gets a record.
+func (s *site) writeToEachPartition(restored *snapshot) map[partition]int64 {
+	client, err := s.newClient(s.t.Context(), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	check(s.t, err)
+	defer client.Close()
+	var records []*kgo.Record
+	for p := range restored.ends {
+		records = append(records, &kgo.Record{Topic: p.topic, Partition: p.index, Key: []byte("new")})
+	}
+	check(s.t, client.ProduceSync(s.t.Context(), records...).FirstErr())
+	issued := map[partition]int64{}
+	for _, r := range records {
+		issued[recordOf(r).partition] = r.Offset
+	}
+	return issued
 }
