@@ -70,6 +70,8 @@ type settings struct {
 	interval time.Duration
 	// longestPause limits the time before a kill, and the time until the restart.
 	longestPause time.Duration
+	// copierSession is the session timeout of the plain group. By default it is the shortest that a broker allows.
+	copierSession time.Duration
 	// nodeProperties are further lines for every node.
 	nodeProperties []string
 	// logins gives every broker a second listener, with SASL.

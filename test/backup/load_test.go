@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -46,7 +47,8 @@ func (s *site) startLoad() *load {
 	l.writers.Go(l.appendToFile)
 	l.readers.Go(func() {
 		l.supervise(l.reading, l.copyLines, kgo.ConsumerGroup(copierGroup), kgo.ConsumeTopics(linesTopic), kgo.DisableAutoCommit(),
-			kgo.ConsumeResetOffset(kgo.NoResetOffset().AtStart()), kgo.SessionTimeout(6*time.Second), kgo.HeartbeatInterval(500*time.Millisecond))
+			kgo.ConsumeResetOffset(kgo.NoResetOffset().AtStart()), kgo.HeartbeatInterval(500*time.Millisecond),
+			kgo.SessionTimeout(cmp.Or(s.copierSession, 6*time.Second)))
 	})
 	return l
 }

@@ -60,7 +60,8 @@ type move struct {
 }
 
 func newMove(t *testing.T, nodes, archives int) *move {
-	m := &move{drill: newDrill(t, settings{nodes: nodes, interval: 5 * time.Second, logins: true})}
+	// The plain group must repeat nothing, so a stall of a busy machine must not end its session.
+	m := &move{drill: newDrill(t, settings{nodes: nodes, interval: 5 * time.Second, copierSession: 45 * time.Second, logins: true})}
 	installed, err := kit.InstallApache()
 	check(t, err)
 	installed.JVM = []string{"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC"}
