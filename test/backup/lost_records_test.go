@@ -41,17 +41,28 @@ func (d *standbyDrill) checkLostRecords(promoted *snapshot) (old *snapshot) {
 		}
 		return err
 	}))
-	dir := filepath.Join(d.dir, "lost-records")
-	out, err := d.binary.Tool("cluster", "lost-records", "--bootstrap-server", d.standby.cluster.Bootstrap(), "--source", d.source.cluster.Bootstrap(), "--to", dir)
-	// The Streams application deletes the records of its repartition topic, so some of those may be gone.
-	purged := strings.Count(out.Stdout, " of partition "+repartitionTopic+"-")
-	if err != nil || strings.Count(out.Stdout, "UNKNOWN: ") != purged || out.Exit != 2*min(purged, 1) {
-		d.t.Fatalf("cluster lost-records has the exit code %d: %v\n%s%s", out.Exit, err, out.Stdout, out.Stderr)
+	// The state of the services is saved only on request.
+	named := []string{"--topic", schemasTopic, "--topic", repartitionTopic, "--topic", changelogTopic}
+	for _, worker := range connectors() {
+		named = append(named, "--topic", offsetsTopic(worker), "--topic", worker+"-configs", "--topic", worker+"-status")
 	}
-	saved := d.readSaved(dir)
+	saved := slices.Concat(d.saveLostRecords("lost-records"), d.saveLostRecords("lost-state", named...))
 	d.t.Logf("cluster lost-records has saved %d records", len(saved))
 	check(d.t, errors.Join(compareSaved(saved, old, promoted), d.ledger.checkSaved(saved)))
 	return old
+}
+
+// saveLostRecords runs cluster lost-records with a new directory, and returns what it has saved.
+func (d *standbyDrill) saveLostRecords(name string, options ...string) []savedRecord {
+	dir := filepath.Join(d.dir, name)
+	out, err := d.binary.Tool(append([]string{"cluster", "lost-records", "--bootstrap-server", d.standby.cluster.Bootstrap(),
+		"--source", d.source.cluster.Bootstrap(), "--to", dir}, options...)...)
+	// The Streams application deletes the records of its repartition topic, so some of those may be gone.
+	purged := strings.Count(out.Stdout, " of partition "+repartitionTopic+"-")
+	if err != nil || strings.Count(out.Stdout, "UNKNOWN: ") != purged || out.Exit != 2*min(purged, 1) {
+		d.t.Fatalf("cluster lost-records %v has the exit code %d: %v\n%s%s", options, out.Exit, err, out.Stdout, out.Stderr)
+	}
+	return d.readSaved(dir)
 }
 
 // abortTransactions does what the timeouts of the open transactions would do.
