@@ -54,7 +54,7 @@ type Topic struct {
 	RestoreInProgress bool `key:"barnabas.restore.in.progress"`
 	// RestoreFollows is the id of the topic that a standby follows with this one. See Followed.
 	RestoreFollows string `key:"barnabas.restore.follows"`
-	// RestoreReadable lets clients read a followed topic. See ClosedToReaders.
+	// RestoreReadable lets clients read a followed topic.
 	RestoreReadable bool `key:"barnabas.restore.readable"`
 	// WasReset says that a partition has a kafka.RestoreFirstEpochKey.
 	WasReset bool
@@ -80,9 +80,3 @@ type Topic struct {
 
 // Followed reports whether the topic is that of a standby, and has not been promoted.
 func (t *Topic) Followed() bool { return t.RestoreInProgress && t.RestoreFollows != "" }
-
-// ClosedToReaders reports whether the topic is held, and is not a followed topic that clients may read.
-func (t *Topic) ClosedToReaders() bool {
-	readable := t.Followed() && t.RestoreReadable
-	return t.RestoreInProgress && !readable
-}

@@ -176,7 +176,7 @@ func (p *Partition) endOfEpoch(replica kafka.BrokerID, q *kmsg.OffsetForLeaderEp
 	}
 	var importEnd kafka.Offset
 	if replica == kafka.NoBroker {
-		if r.settings.topic.ClosedToReaders() {
+		if r.closedToReaders() {
 			// The log is still being loaded, and a consumer would move its position back to that end.
 			return kafka.ErrNotLeaderOrFollower
 		}

@@ -14,13 +14,18 @@ import (
 // The controller deletes the key in the batch that resets a partition. So a consumer keeps its position through a
 // reload, as long as no replica has its new role together with its earlier settings.
 
-// closedToReaders reports whether consumers are refused because the topic is held.
-func (r *role) closedToReaders() bool { return r.settings.topic.ClosedToReaders() }
+// closedToReaders reports whether the topic is held, and is not a followed topic that clients may read.
+func (s *settings) closedToReaders() bool {
+	readable := s.topic.Followed() && s.topic.RestoreReadable
+	return s.topic.RestoreInProgress && !readable
+}
+
+func (r *role) closedToReaders() bool { return r.settings.closedToReaders() }
 
 // isReloading reports whether a standby's topic is closed after the reset of a partition.
 func (r *role) isReloading() bool {
 	t := &r.settings.topic
-	return t.WasReset && t.Followed() && t.ClosedToReaders()
+	return t.WasReset && t.Followed() && r.closedToReaders()
 }
 
 // closeToReaders gives their new settings to the hosted topics that a delta leaves closed to readers. It must come
@@ -33,7 +38,7 @@ func (m *Manager) closeToReaders(d *image.Delta, defaults *settings) {
 		if _, held := d.New.Configs.Value(r, kafka.RestoreInProgressKey); !held {
 			continue
 		}
-		if s := m.settingsFor(m.config(), d.New, r.Name, defaults); s.topic.ClosedToReaders() {
+		if s := m.settingsFor(m.config(), d.New, r.Name, defaults); s.closedToReaders() {
 			m.reconfigure(r.Name, s)
 		}
 	}
