@@ -75,7 +75,7 @@ func protectsFollowedTopic(c *call, img *image.Image, topic string) bool {
 	if !held || follows == "" {
 		return false
 	}
-	return c.Header.ClientID != kafka.ImportClientID || !c.mayCluster(kmsg.ACLOperationAlter)
+	return !c.isFromImporter()
 }
 
 // protectsRemoteMetadata reports whether a partition has the metadata of a tiered topic's segments.

@@ -9,9 +9,10 @@ import (
 )
 
 // importRequest is sent with the client id of imports.
-type importRequest struct{ *kmsg.ProduceRequest }
+type importRequest struct{ kmsg.Request }
 
-// checkRestoreKeys has the rows for CreateTopics with the keys of a restore, and for its import. They have no recording.
+// checkRestoreKeys has the rows for CreateTopics with the keys of a restore, for its import, and for an importer's change
+// of offsets. They have no recording.
 func checkRestoreKeys(t *testing.T, c *cluster, m *mutator) {
 	expect := func(p probe, outcomes map[string]string) {
 		for user, want := range outcomes {
@@ -39,5 +40,11 @@ func checkRestoreKeys(t *testing.T, c *cluster, m *mutator) {
 		"all":                   "POLICY_VIOLATION", // The topic is not held.
 		"all-but-cluster-alter": "CLUSTER_AUTHORIZATION_FAILED",
 		"all-but-topic-write":   "TOPIC_AUTHORIZATION_FAILED",
+	})
+	deletion := importRequest{&kmsg.OffsetDeleteRequest{Group: "g-none", Topics: []kmsg.OffsetDeleteRequestTopic{{Topic: "t"}}}}
+	p = probe{key: kmsg.OffsetDelete, name: "import", request: func(*cluster) kmsg.Request { return deletion }, listener: broker}
+	expect(p, map[string]string{
+		"all":                   "POLICY_VIOLATION",   // The topic is not held.
+		"all-but-cluster-alter": "GROUP_ID_NOT_FOUND", // It counts as an ordinary request.
 	})
 }
