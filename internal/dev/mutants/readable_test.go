@@ -34,8 +34,8 @@ var readableFaults = []fault{
 	{
 		name:    "client_deletes_from_a_followed_topic",
 		file:    "internal/node/api/deleterecords.go",
-		is:      "return c.Header.ClientID != kafka.ImportClientID ||",
-		becomes: "return (c.Header.ClientID != kafka.ImportClientID && !PLANTED) ||",
+		is:      "return !c.isFromImporter()",
+		becomes: "return !c.isFromImporter() && !PLANTED",
 		test:    "TestOnlyAnImporterDeletesRecordsOfAFollowedTopic",
 	},
 }
